@@ -177,8 +177,8 @@ impl Page {
     }
 }
 
-/// Breaks escaped text into lines of at most `columns`, at spaces. A word that is longer, such as a path, is left whole
-/// on a line of its own: the terminal breaks it, and it can still be copied.
+/// Breaks escaped text into lines of at most `columns`, at spaces. A word that is longer, such as a path or a command,
+/// is left whole on a line of its own: the terminal breaks it, and it can still be copied.
 fn wrap(text: &str, columns: usize) -> Vec<String> {
     let mut lines = Vec::new();
     let mut line = String::new();
@@ -208,7 +208,7 @@ const UNITS: [&str; 11] = ["B", "KB", "MB", "GB", "TB", "ms", "s", "min", "h", "
 /// Words; a unit stays with its number, and the dot that parts the items of a list with the word before it.
 fn words(text: &str) -> Vec<String> {
     let mut words: Vec<String> = Vec::new();
-    for word in text.split(' ').filter(|word| !word.is_empty()) {
+    for word in parted_outside_of_code(text) {
         let is_unit = UNITS.contains(&word.trim_matches(|c: char| c != '%' && c.is_ascii_punctuation()));
         match words.last_mut() {
             Some(last) if word == "·" || (is_unit && last.ends_with(|c: char| c.is_ascii_digit())) => {
@@ -219,6 +219,19 @@ fn words(text: &str) -> Vec<String> {
         }
     }
     words
+}
+
+/// Parts a text at its spaces, but not between backticks: a command that is pasted with a line break in it runs without the
+/// options behind that break.
+fn parted_outside_of_code(text: &str) -> impl Iterator<Item = &str> {
+    // With a stray one, as in a line of a log, it cannot be told what is inside.
+    let are_paired = text.matches('`').count().is_multiple_of(2);
+    let mut is_inside = false;
+    let parts = move |c: char| {
+        is_inside ^= are_paired && c == '`';
+        c == ' ' && !is_inside
+    };
+    text.split(parts).filter(|word| !word.is_empty())
 }
 
 #[cfg(test)]
@@ -251,6 +264,17 @@ mod tests {
     fn leaves_a_long_path_whole() {
         let path = format!("/var/{}", "x".repeat(60));
         assert_eq!(lines(40, &[], &format!("copy {path} to")), ["  copy", &format!("  {path}"), "  to"]);
+    }
+
+    #[test]
+    fn leaves_a_command_whole() {
+        let command = "`quorate -chdir='my  spec' apply -var release=3.2.32`,";
+        assert_eq!(lines(40, &[], &format!("run {command} then")), ["  run", &format!("  {command}"), "  then"]);
+    }
+
+    #[test]
+    fn a_stray_backtick_holds_nothing_together() {
+        assert_eq!(lines(40, &[], &format!("`x' {}", "word ".repeat(10))).len(), 2);
     }
 
     #[test]
