@@ -310,8 +310,8 @@ fn unit(cluster: &Cluster, systemd: &Systemd, member: &Surveyed<'_>, knowledge: 
     stop_timeout(cluster, unit, member, knowledge, findings);
     if !unit.takes_along.is_empty() {
         let (go, are) = if unit.takes_along.len() == 1 { ("goes", "is") } else { ("go", "are") };
-        let (others, host) = (unit.takes_along.join(", "), &host.hostname);
-        let text = format!("{others} on {host} {go} down with {}, and {are} started again after it", unit.name);
+        let others = unit.takes_along.join(", ");
+        let text = format!("{others} {go} down with {}, and {are} started again after it", unit.name);
         findings.warn("unit-takes-along", Some(&member.view.name), text, None);
     }
     if let Some(line) = member.facts().and_then(touches_its_binary) {

@@ -47,7 +47,8 @@ for host in h1 h2 h3; do
 done
 both_run() { run_expect 0 on_host "$1" 'systemctl is-active needs-etcd.service && systemctl is-active needs-that.service'; }
 run_expect 2 quorate plan -detailed-exitcode -var release=3.2.32
-assert_contains "$(squeezed "$OUT")" "needs-etcd.service, needs-that.service on h1 go down with etcd.service, and are started again after it"
+assert_contains "$(squeezed "$OUT")" \
+  "h1, h2 and h3: needs-etcd.service, needs-that.service go down with etcd.service, and are started again after it"
 if grep -F "copy its data (0 B" <<<"$OUT"; then fail "what a link leads to has no size"; fi
 run_expect 1 quorate apply -auto-approve -var release=3.2.32
 assert_contains "$(squeezed "$OUT$ERR")" "E | odd: not on this host"
