@@ -34,7 +34,7 @@ fn member_basis(member: &Surveyed<'_>) -> MemberBasis {
         arch: member.host().map(|host| host.arch.clone()).unwrap_or_default(),
         member_id: member.etcd().map(|etcd| etcd.member_id),
         server_version: member.etcd().map(|etcd| etcd.server_version.clone()),
-        running_sha256: member.running_sha256(),
+        running_sha256: member.running_sha256().filter(|_| !member.is_starting_without_data()),
         binary_path: facts.map(|facts| facts.binary.path.clone()),
         binary_sha256: facts.map_or_else(|| in_place(member), |facts| facts.binary.sha256),
         next_start_sha256: facts.and_then(|facts| facts.next_start.as_ref()).map(next_start),

@@ -111,7 +111,8 @@ pub fn made_otherwise(input: &Input<'_>, survey: &Survey<'_>) -> bool {
         && survey.members.iter().all(|member| match member.standing {
             Standing::Absent { host } => in_the_way(cluster, host).is_empty(),
             Standing::NeverStarted { facts } => is_ours(&facts.args),
-            _ => false,
+            Standing::Silent { facts, .. } => is_ours(&facts.args) && member.is_starting_without_data(),
+            Standing::Stopped { .. } | Standing::Serving { .. } | Standing::HostUnknown { .. } => false,
         })
 }
 

@@ -131,6 +131,7 @@ created() {
 
 # A creation that ended by a mistake in the spec goes on once that is mended.
 mended() {
+  on_host h1 mkdir -p /var/lib/etcd/lost+found
   cp "$SPEC/cluster.hcl" "$WORK/right.hcl"
   sed -i 's/snapshot-count = 5000/snapshot-count = 5000, cipher-suites = "AES"/' "$SPEC/cluster.hcl"
   run_expect 1 quorate apply -auto-approve -var release=3.5.33

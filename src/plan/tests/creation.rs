@@ -217,6 +217,19 @@ fn a_creation_that_was_cut_short_before_the_start() {
 }
 
 #[test]
+fn a_mended_creation_goes_on_while_systemd_tries_a_member_again() {
+    let processes = healthy("3.5.33").inventory.members[0].host.known().unwrap().processes.clone();
+    let between_tries = made(&NAMES, false)
+        .setting("snapshot-count", "5000")
+        .unit("m1", |unit| "activating".clone_into(&mut unit.active_state));
+    let in_a_try = between_tries.clone().host("m1", |host| host.processes = processes);
+    assert_eq!(in_a_try.plan().unwrap(), between_tries.plan().unwrap());
+    // One that is up, or has written something, is not made anew.
+    assert!(in_a_try.clone().unit("m1", |unit| "active".clone_into(&mut unit.active_state)).plan().is_err());
+    assert!(in_a_try.facts("m1", |facts| facts.data_dir.has_member = true).plan().is_err());
+}
+
+#[test]
 fn a_created_cluster_that_is_down_is_started_and_not_created() {
     let down = made(&NAMES, true);
     assert_ne!(down.plan().unwrap().kind, Kind::Create);

@@ -27,9 +27,14 @@ main() {
     done_with ok
 }
 
+# Each new ext4 has lost+found: etcd does not mind it.
+inside_of_data() {
+    find "$data/." ! -name . -prune ! -name lost+found 2>/dev/null | sed 's|.*/||' | head -n 3
+}
+
 refuse_what_is_there() {
     ours=no
-    if [ -f "$file" ] && same_creation "$(cat -- "$file" 2>/dev/null)" "$text" && [ -z "$(ls -A -- "$data" 2>/dev/null)" ]; then
+    if [ -f "$file" ] && same_creation "$(cat -- "$file" 2>/dev/null)" "$text" && [ -z "$(inside_of_data)" ]; then
         ours=yes
         # One that ends at its start is tried again and again. One that runs is never stopped: it is refused below.
         case $(systemctl show --no-pager -p ActiveState -- "$unit" 2>/dev/null) in
@@ -57,8 +62,7 @@ refuse_what_is_there() {
     fi
     if [ -e "$data" ]; then
         [ -d "$data" ] || refuse exists "$data is not a folder"
-        # Each new ext4 has lost+found: etcd does not mind it.
-        inside=$(find "$data/." ! -name . -prune ! -name lost+found 2>/dev/null | sed 's|.*/||' | head -n 3)
+        inside=$(inside_of_data)
         [ -z "$inside" ] || refuse exists "$data is not empty: $inside"
     fi
     while [ $# -ge 2 ]; do
