@@ -45,7 +45,9 @@ for host in h1 h2 h3; do
   needs needs-etcd.service etcd.service
   needs needs-that.service needs-etcd.service
 done
-both_run() { run_expect 0 on_host "$1" 'systemctl is-active needs-etcd.service && systemctl is-active needs-that.service'; }
+both_run() {
+  wait_for 30 "what needs etcd runs on $1" on_host "$1" 'systemctl is-active needs-etcd.service && systemctl is-active needs-that.service'
+}
 run_expect 2 quorate plan -detailed-exitcode -var release=3.2.32
 assert_contains "$(squeezed "$OUT")" \
   "h1, h2 and h3: needs-etcd.service, needs-that.service go down with etcd.service, and are started again after it"
@@ -81,12 +83,17 @@ for host in h1 h2 h3; do
 done
 lab_at_version 3.1.20
 
+say "a service that is still starting when etcd is stopped"
+on_host h2 'printf "[Unit]\nRequires=etcd.service\n[Service]\nType=notify\nTimeoutStartSec=0\nExecStart=/bin/sleep 99999\n" \
+  >/etc/systemd/system/slow.service && systemctl start --no-block slow.service'
+
 say "it is let in"
 run_expect 0 quorate apply -auto-approve -var release=3.2.32
 assert_contains "$(squeezed "$OUT")" "odd: nobody expects this"
 lab_at_version 3.2.32
 
 for host in h1 h2 h3; do both_run "$host"; done
+assert_eq "$(on_host h2 systemctl show -p ActiveState --value slow.service)" activating "the service that was starting"
 
 say "a unit that somebody changes"
 run_expect 0 quorate drift -var release=3.2.32

@@ -92,10 +92,19 @@ find_along() { # UNIT
         asked=
         for hangs in "$@"; do
             case $nl$along in *"$nl$hangs$nl"*) continue ;; esac
-            systemctl --quiet is-active -- "$hangs" || continue
+            runs_or_is_to "$hangs" || continue
             along=$along$hangs$nl asked=$asked$hangs$nl
         done
     done
+}
+
+# One whose start waits for that of etcd is not active yet, and a stop of etcd takes that start away.
+runs_or_is_to() { # UNIT
+    case $(systemctl show --no-pager -p ActiveState -p Job -- "$1" 2>/dev/null) in
+        *ActiveState=deactivating*) return 1 ;;
+        *ActiveState=activ* | *ActiveState=reloading* | *Job=[1-9]*) return 0 ;;
+    esac
+    return 1
 }
 
 # Where they are noted until the unit is up again. After a reboot systemd starts them by itself.

@@ -33,17 +33,13 @@ main() {
         look_at_exe "$prop_main"
         tell exe "$exe"
         tell replaced "$replaced"
-        # Stopped with it, they would stay down.
-        along=$(cat "$(along_file "$unit")" 2>/dev/null)
-        if [ -n "$along" ]; then
-            IFS=$nl
-            # shellcheck disable=SC2086 # a list of lines, split on purpose
-            systemctl start --no-block -- $along >/dev/null 2>&1
-            unset IFS
-            rm -f -- "$(along_file "$unit")"
-        fi
+        start_along "$unit"
         done_with ok
     fi
+    # Its start still waits, for the end of a stop or for ExecStartPre: theirs can wait behind it.
+    case $prop_active:$prop_sub:${prop_restarts:-0} in
+        deactivating:*:0 | activating:start*:0) start_along "$unit" ;;
+    esac
     tell died "${prop_exec:-0}"
     printf '%s\n' "$said" | head -n 3 | tell_lines said
     journalctl --sync >/dev/null 2>&1
@@ -59,5 +55,16 @@ main() {
     journalctl ${prop_namespace:+"--namespace=$prop_namespace"} -q --no-pager -o cat -u "${prop_id:-$unit}" --since "@$since" 2>/dev/null | newest_lines "$lines" | tell_lines log
     tell_log_file "$log_began" "$lines"
     done_with ok
+}
+
+# Stopped with it, they would stay down.
+start_along() { # UNIT
+    along=$(cat "$(along_file "$1")" 2>/dev/null)
+    [ -n "$along" ] || return 0
+    IFS=$nl
+    # shellcheck disable=SC2086 # a list of lines, split on purpose
+    systemctl start --no-block -- $along >/dev/null 2>&1
+    rm -f -- "$(along_file "$1")"
+    unset IFS
 }
 main "$@" </dev/null
