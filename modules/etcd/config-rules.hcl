@@ -29,7 +29,7 @@ config_rule "peer-certificates-name-hosts" {
   effect  = "refuses-connections"
   what    = "The certificate that a member shows its peers names the address that it connects from: an IP address that matches, or a DNS name that resolves to it."
   why     = "From 3.2 on a member refuses a TLS connection whose certificate names other addresses; 3.1 did not look."
-  fix     = "Issue peer certificates with the members' addresses in their subject alternative names. From 3.2.28 on experimental-peer-skip-client-san-verification turns the check off."
+  fix     = "Issue peer certificates with the members' addresses in their subject alternative names. From 3.2.28 on experimental-peer-skip-client-san-verification turns the check off (not in a config file), from 3.6 on peer-skip-client-san-verification."
   sources = ["changelog 3.2", "code v3.2.32:pkg/transport/listener_tls.go"]
 }
 
@@ -65,8 +65,44 @@ config_rule "log-outputs-is-a-list" {
   effect    = "exits"
   what      = "In a config file log-outputs (and in 3.4 log-output) is a list; a string ends the server at start."
   why       = "3.4 and later can write to several places."
-  fix       = "log-outputs: [stderr]."
+  fix       = "Write it as a list (log-outputs: [stderr]). 3.3 does not start with a list under log-output: leave such a member running until its upgrade."
   sources   = ["observed 3.4.23"]
+}
+
+config_rule "cipher-suites-is-a-list" {
+  in        = "3.2.22..3.2, 3.3.7+"
+  rule      = "config-key-type"
+  keys      = ["cipher-suites"]
+  yaml_type = "list"
+  effect    = "exits"
+  what      = "In a config file cipher-suites is a list; a string ends the server at start."
+  why       = "Only an argument is split at its commas."
+  fix       = "Write it as a list: cipher-suites: [ONE, ANOTHER]."
+  sources   = ["code v3.2.22:embed/config.go", "code v3.7.1:server/embed/config.go"]
+}
+
+config_rule "allowed-names-are-lists" {
+  in        = "3.5.15+"
+  rule      = "config-key-type"
+  keys      = ["peer-transport-security.allowed-cn", "peer-transport-security.allowed-hostname", "client-transport-security.allowed-cn", "client-transport-security.allowed-hostname"]
+  yaml_type = "list"
+  effect    = "exits"
+  what      = "In a config file allowed-cn and allowed-hostname are lists; a string ends the server at start."
+  why       = "3.5.15 allows several names. 3.5.14 reads one, and earlier releases ignore these keys."
+  fix       = "Write it as a list (allowed-cn: [etcd]), and see that the certificates have these names: before 3.5.14 nobody looked."
+  sources   = ["code v3.5.14:server/embed/config.go", "code v3.5.15:server/embed/config.go"]
+}
+
+config_rule "streams-are-a-number" {
+  in        = "3.4.20..3.4, 3.5.5+"
+  rule      = "config-key-type"
+  keys      = ["max-concurrent-streams"]
+  yaml_type = "int"
+  effect    = "exits"
+  what      = "In a config file max-concurrent-streams is a number; one in quotes ends the server at start."
+  why       = "etcd's reader of YAML makes no number of a string."
+  fix       = "Take the quotes away."
+  sources   = ["code v3.4.20:embed/config.go", "code v3.7.1:server/embed/config.go"]
 }
 
 config_rule "option-in-one-place" {

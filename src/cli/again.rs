@@ -1,8 +1,12 @@
 //! The command that does what was shown, with what was given to this one.
 
+use std::path::Path;
+
 use super::context::{Context, VariableInput};
+use super::failure::Failure;
+use super::session;
 use crate::drift::Finding;
-use crate::plan::model::{Kind, Plan};
+use crate::plan::model::{Given, Kind, Plan};
 use crate::view::Again;
 
 /// What finishes the run of this plan, should that be cut short: given what this command was given. `sensitive` are the variables
@@ -18,19 +22,8 @@ pub fn perform(context: &Context, plan: &Plan, sensitive: &[String]) -> Again {
 
 fn of_plan(context: &Context, plan: &Plan, mut words: Vec<String>, sensitive: &[String]) -> Again {
     words.extend(until(plan));
-    // Beside a saved plan nothing is given: its run goes on from the spec, with what was given then.
-    if context.inputs.is_empty() {
-        words.extend(plan.given.iter().cloned());
-    }
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
     command(context, &words, sensitive)
-}
-
-/// The variables that were given, as a plan that is saved keeps them.
-pub fn given(context: &Context, sensitive: &[String]) -> Vec<String> {
-    let mut again = Again { words: Vec::new(), untold: Vec::new() };
-    add_inputs(&mut again, context, sensitive);
-    again.words
 }
 
 /// A way that was cut short is cut short again.
@@ -43,104 +36,87 @@ fn until(plan: &Plan) -> Option<String> {
 
 /// `words` are the command's own: its name, and what it is given after all options.
 pub fn command(context: &Context, words: &[&str], sensitive: &[String]) -> Again {
-    let mut again = head(context);
+    let mut again = program(context.chdir.as_deref());
     let mut words = words.iter().map(|&word| word.to_owned());
     again.words.extend(words.next());
-    add_inputs(&mut again, context, sensitive);
-    if let Some(cluster) = &context.cluster {
-        again.words.push(format!("-cluster={cluster}"));
-    }
+    let Given { options, untold } = given(context, sensitive);
+    again.words.extend(options.into_iter().flatten());
+    again.untold = untold;
     again.words.extend(words);
     again
 }
 
-/// The same for an error's advice, which gets the folder with all others.
-pub fn command_here(context: &Context, words: &[&str], sensitive: &[String]) -> Again {
-    command(&Context { chdir: None, ..context.clone() }, words, sensitive)
-}
-
-/// Advice with the commands in it, such as `quorate apply`, given what this one was given: without its variables they would do
-/// something else. Those that read no spec stay as they are.
-pub fn in_advice(context: &Context, advice: &str, sensitive: &[String]) -> String {
-    const READ_NO_SPEC: [&str; 7] = ["explain", "fmt", "import", "show", "completion", "man", "version"];
-    const BEGIN: &str = "`quorate ";
-    let mut given = Again { words: Vec::new(), untold: Vec::new() };
-    add_inputs(&mut given, context, sensitive);
-    given.words.extend(context.cluster.as_ref().map(|cluster| format!("-cluster={cluster}")));
-    let mut parts = advice.split(BEGIN);
-    let mut text = parts.next().unwrap_or_default().to_owned();
-    for part in parts {
-        let (words, behind) = part.split_once('`').unwrap_or((part, ""));
-        let name = words.split(' ').next().unwrap_or_default();
-        // What it was given by whoever wrote the advice is as it must be.
-        if READ_NO_SPEC.contains(&name)
-            || [" -var", " -cluster="].iter().any(|option| words.contains(option))
-            || given.words.is_empty() && given.untold.is_empty()
-        {
-            text.push_str(&format!("{BEGIN}{part}"));
-        } else {
-            let space = if given.words.is_empty() { "" } else { " " };
-            text.push_str(&format!("{BEGIN}{words}{space}{}`{}{behind}", given.command(), given.rest()));
-        }
-    }
-    text
-}
-
-/// The same for advice that no failure brings with it: those get the folder with all others.
-pub fn in_findings<'f>(context: &Context, findings: impl IntoIterator<Item = &'f mut Finding>, sensitive: &[String]) {
-    let folder = context.chdir.as_ref().map(|dir| format!("-chdir={}", dir.display()));
-    let folder = folder.map(|dir| Again { words: vec![dir], untold: Vec::new() }.command());
-    for finding in findings {
-        finding.todo = in_advice(context, &finding.todo, sensitive);
-        if let Some(folder) = &folder {
-            finding.todo = finding.todo.replace("`quorate ", &format!("`quorate {folder} "));
-        }
-    }
-}
-
 /// `apply` of a saved plan. The spec is read again, with its variables, only where the plan says so.
-pub fn apply_saved(context: &Context, file: &std::path::Path, reads_spec: bool, sensitive: &[String]) -> Again {
-    let mut again = head(context);
-    again.words.push("apply".to_owned());
+pub fn apply_saved(context: &Context, file: &Path, reads_spec: bool, sensitive: &[String]) -> Again {
     let path = file.display().to_string();
-    again.words.push(if path.starts_with('-') { format!("./{path}") } else { path });
-    if reads_spec {
-        add_inputs(&mut again, context, sensitive);
+    let path = if path.starts_with('-') { format!("./{path}") } else { path };
+    let Given { options, untold } = if reads_spec { given(context, sensitive) } else { Given::default() };
+    Again {
+        words: [program(context.chdir.as_deref()).words, vec!["apply".to_owned(), path], options.concat()].concat(),
+        untold,
     }
-    again
 }
 
 /// A command of earlier, typed where this one was.
 pub fn from_here(context: &Context, earlier: Again) -> Again {
-    let mut again = head(context);
+    let mut again = program(context.chdir.as_deref());
     let own = earlier.words.iter().position(|word| !word.starts_with('-') && word != "quorate").unwrap_or_default();
     again.words.extend(earlier.words.into_iter().skip(own));
     again.untold = earlier.untold;
     again
 }
 
-fn head(context: &Context) -> Again {
-    let mut words = vec!["quorate".to_owned()];
-    if let Some(dir) = &context.chdir {
-        words.push(format!("-chdir={}", dir.display()));
-    }
-    Again { words, untold: Vec::new() }
+/// The program, as it finds the folder of the spec.
+pub fn program(chdir: Option<&Path>) -> Again {
+    let chdir = chdir.map(|dir| format!("-chdir={}", dir.display()));
+    Again { words: ["quorate".to_owned()].into_iter().chain(chdir).collect(), untold: Vec::new() }
 }
 
-fn add_inputs(again: &mut Again, context: &Context, sensitive: &[String]) {
+/// What the spec was given: when the plan in hand was saved, and now.
+pub fn given(context: &Context, sensitive: &[String]) -> Given {
+    let (mut options, mut untold) = (Vec::new(), Vec::new());
     for input in &context.inputs {
         match input {
-            VariableInput::Piped(..) => again.untold.push("-var-file".to_owned()),
-            VariableInput::File(path) => again.words.push(format!("-var-file={}", path.display())),
+            VariableInput::Piped(..) => untold.push("-var-file".to_owned()),
+            VariableInput::File(path) => options.push(vec![format!("-var-file={}", path.display())]),
             VariableInput::Value(text) => {
                 let name = text.split('=').next().unwrap_or_default().trim();
                 if sensitive.iter().any(|secret| secret == name) {
-                    again.untold.push(format!("-var {name}"));
+                    untold.push(format!("-var {name}"));
                 } else {
-                    again.words.extend(["-var".to_owned(), text.clone()]);
+                    options.push(vec!["-var".to_owned(), text.clone()]);
                 }
             }
         }
+    }
+    options.extend(context.cluster.as_ref().map(|cluster| vec![format!("-cluster={cluster}")]));
+    let saved = &context.saved_with;
+    Given { options: after(&saved.options, options), untold: after(&saved.untold, untold) }
+}
+
+/// Of what is given twice, the later one stays.
+fn after<T: Clone + PartialEq>(earlier: &[T], later: Vec<T>) -> Vec<T> {
+    [earlier.iter().filter(|one| !later.contains(one)).cloned().collect(), later].concat()
+}
+
+/// Gives the commands that findings advise what this one was given.
+pub fn in_findings<'f>(context: &Context, findings: impl IntoIterator<Item = &'f mut Finding>, sensitive: &[String]) {
+    let again = command(context, &["plan"], sensitive);
+    for finding in findings {
+        finding.todo = again.told_in(&finding.todo);
+    }
+}
+
+/// The same for a failure. Of a spec that cannot be read it is not known which values are secret: none is repeated.
+pub fn in_failure(context: &Context, failure: Failure) -> Failure {
+    let sensitive = match failure {
+        Failure::Spec(_) | Failure::Usage(_) => None,
+        _ if context.inputs.is_empty() => Some(Vec::new()),
+        _ => session::sensitive(context),
+    };
+    match sensitive {
+        Some(sensitive) => failure.told_with(&command(context, &["plan"], &sensitive)),
+        None => failure,
     }
 }
 
@@ -163,11 +139,22 @@ mod tests {
         let context = context("-chdir=prod plan -var a=1 -var pw=x -cluster=main");
         let advice =
             "see `journalctl`; then `quorate apply`, or `quorate restore BACKUP`; `quorate explain x` tells more";
-        let told = in_advice(&context, advice, &["pw".to_owned()]);
+        let told = command(&context, &["plan"], &["pw".to_owned()]).told_in(advice);
         let secret = "(and -var pw as given: what may be secret is not repeated)";
         let apply = format!("`quorate apply -var a=1 -cluster=main` {secret}");
         let restore = format!("`quorate restore BACKUP -var a=1 -cluster=main` {secret}");
         assert_eq!(told, format!("see `journalctl`; then {apply}, or {restore}; `quorate explain x` tells more"));
+    }
+
+    #[test]
+    fn what_goes_on_from_a_saved_plan_is_given_what_that_was() {
+        let secret = ["pw".to_owned()];
+        let saved_with = given(&context("quorate plan -var v=2 -var pw=x -cluster=main"), &secret);
+        for line in ["quorate plan", "quorate plan -var pw=x -cluster=main"] {
+            let again = command(&Context { saved_with: saved_with.clone(), ..context(line) }, &["apply"], &secret);
+            assert_eq!(again.command(), "quorate apply -var v=2 -cluster=main");
+            assert_eq!(again.untold, ["-var pw"]);
+        }
     }
 
     #[test]

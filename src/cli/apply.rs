@@ -23,15 +23,18 @@ pub fn run(args: &ApplyArgs, context: &Context) -> Result<Exit, Failure> {
     }
     super::runtime()?.block_on(async {
         match &args.plan_file {
-            Some(path) => saved(path, context).await,
+            Some(path) => {
+                let plan = file::load(path)?;
+                let context = &Context { saved_with: plan.given.clone(), ..context.clone() };
+                saved(plan, path, context).await.map_err(|failure| again::in_failure(context, failure))
+            }
             None => fresh(args, context).await,
         }
     })
 }
 
 /// Approved when it was saved.
-async fn saved(path: &Path, context: &Context) -> Result<Exit, Failure> {
-    let plan = file::load(path)?;
+async fn saved(plan: Plan, path: &Path, context: &Context) -> Result<Exit, Failure> {
     if !context.inputs.is_empty() && !plan.declared.has_sealed() {
         let message = "a saved plan holds the values of its variables: -var and -var-file have no place beside it";
         return Err(Failure::Usage(message.to_owned()));

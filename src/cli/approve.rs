@@ -37,7 +37,7 @@ fn without_a_question(context: &Context, command: &str, given: &[String], sensit
     let line = |words: &[&str], last: &str| {
         let words: Vec<&str> =
             words.iter().copied().chain(given.iter().map(String::as_str)).chain(std::iter::once(last)).collect();
-        again::command_here(context, &words, sensitive).in_words()
+        again::command(context, &words, sensitive).in_words()
     };
     let plan = if command == "rollback" { vec!["plan", "-rollback"] } else { vec!["plan"] };
     [

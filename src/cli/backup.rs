@@ -6,8 +6,8 @@ use super::args::{BackupPruneArgs, BackupVerifyArgs};
 use super::context::{Context, Format};
 use super::exit::Exit;
 use super::failure::Failure;
-use super::report;
 use super::session::{self, Signals, failure_of};
+use super::{again, report};
 use crate::backup::{Kept, verify_stored};
 use crate::execute::event::Event;
 use crate::execute::journal::Ending;
@@ -42,7 +42,7 @@ pub fn run(context: &Context) -> Result<Exit, Failure> {
         (Ok(backup), _) => backup,
         (Err(failure), None) => return Err(failure),
         (Err(failure), Some(signal)) => {
-            failure.told_from(context.chdir.as_deref()).show(screen);
+            again::in_failure(context, failure).show(screen);
             return Ok(Exit::of(&Ending::Interrupted { signal }));
         }
     };
@@ -93,7 +93,7 @@ pub fn verify(args: &BackupVerifyArgs, context: &Context) -> Result<Exit, Failur
         return Err(Failure::Ruled {
             rule: CommandRule::IdKnown,
             message: format!("there is no backup {:?}", args.id),
-            todo: vec!["see which there are: quorate backup list".to_owned()],
+            todo: vec!["see which there are: `quorate backup list`".to_owned()],
         });
     }
     let mut verified = super::runtime()?.block_on(async {

@@ -14,8 +14,8 @@ use crate::view::{CleanReport, Left, clean_done_text, clean_json, clean_text, js
 pub fn run(args: &CleanArgs, context: &Context) -> Result<Exit, Failure> {
     if !args.auto_approve && !args.dry_run {
         let todo = [
-            "see what would be removed: quorate clean -dry-run",
-            "or approve it beforehand: quorate clean -auto-approve",
+            "see what would be removed: `quorate clean -dry-run`",
+            "or approve it beforehand: `quorate clean -auto-approve`",
         ];
         approve::can_ask_for("clean needs somebody to approve what is removed", &todo, &context.screen)?;
     }

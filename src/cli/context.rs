@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use super::args::{Declared, Parsed};
 use super::failure::Failure;
+use crate::plan::model::Given;
 use crate::session::CommandRule;
 use crate::spec::read_pipe;
 use crate::view::{Clock, Color, Face, Output, Reporter, Style, Terminal, TerminalKind};
@@ -32,6 +33,8 @@ pub struct Context {
     pub cluster: Option<String>,
     /// `-chdir`, as written.
     pub chdir: Option<PathBuf>,
+    /// What was given when the plan that is applied was saved.
+    pub saved_with: Given,
     pub screen: Screen,
 }
 
@@ -47,7 +50,15 @@ impl Context {
         };
         let inputs = parsed.inputs.iter().map(|input| read(input).unwrap_or_else(|| input.clone())).collect();
         let chdir = parsed.global.chdir.clone();
-        Ok(Self { dir, inputs, environment: environment(), cluster: declared.cluster.clone(), chdir, screen })
+        Ok(Self {
+            dir,
+            inputs,
+            environment: environment(),
+            cluster: declared.cluster.clone(),
+            chdir,
+            saved_with: Given::default(),
+            screen,
+        })
     }
 }
 

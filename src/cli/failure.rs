@@ -1,7 +1,5 @@
 //! Why a command could not do what was asked, and how that is shown.
 
-use std::path::Path;
-
 use super::context::{Format, Screen};
 use super::exit::Exit;
 use crate::plan::file::PlanFileError;
@@ -22,7 +20,7 @@ pub enum Failure {
     /// A saved plan does not fit any more: each difference in a sentence.
     Stale {
         differences: Vec<String>,
-        /// The words of the command, after `quorate`, that makes such a plan again.
+        /// The command, in backticks, that makes such a plan again.
         anew: String,
     },
     /// Asked for in a way that cannot be answered.
@@ -43,22 +41,18 @@ impl Failure {
         Self::Ruled { rule, message, todo: parts.map(str::to_owned).collect() }
     }
 
-    /// Advice names commands, and these are typed where this one was: with its `-chdir`.
-    pub fn told_from(mut self, chdir: Option<&Path>) -> Self {
-        let Some(dir) = chdir else { return self };
-        let here = Again { words: vec![format!("-chdir={}", dir.display())], untold: Vec::new() }.command();
-        self.advise(|advice| advice.replace("`quorate ", &format!("`quorate {here} ")));
-        self
-    }
-
-    /// Changes what it says to do.
-    pub fn advise(&mut self, change: impl Fn(&str) -> String) {
-        let change = |advice: &mut String| *advice = change(advice);
-        match self {
-            Self::Ruled { todo, .. } => todo.iter_mut().for_each(change),
+    /// With the commands that it advises given what this one was.
+    pub fn told_with(mut self, again: &Again) -> Self {
+        let change = |advice: &mut String| *advice = again.told_in(advice);
+        match &mut self {
+            Self::Ruled { rule, todo, .. } => {
+                *todo = advice(*rule, todo).iter().map(|one| again.told_in(one)).collect()
+            }
             Self::Refused { refusals, .. } => refusals.iter_mut().map(|refusal| &mut refusal.fix).for_each(change),
-            Self::Spec(_) | Self::Stale { .. } | Self::Usage(_) => {}
+            Self::Stale { anew, .. } => change(anew),
+            Self::Spec(_) | Self::Usage(_) => {}
         }
+        self
     }
 
     /// For a service, which goes on: of all that is wrong with a spec, the first.

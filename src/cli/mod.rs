@@ -74,7 +74,7 @@ fn run(argv: Vec<OsString>) -> Exit {
         matches!(parsed.command, Command::Apply(_) | Command::Backup(_) | Command::Rollback(_) | Command::Restore(_));
     let chdir = parsed.global.chdir.clone();
     let result = logging::start().and_then(|()| enter(&parsed)).and_then(|()| dispatch(parsed, &screen));
-    let exit = result.unwrap_or_else(|failure| failure.told_from(chdir.as_deref()).show(&screen));
+    let exit = result.unwrap_or_else(|failure| failure.told_with(&again::program(chdir.as_deref())).show(&screen));
     written(&screen, exit, does_work)
 }
 
@@ -106,38 +106,47 @@ fn dispatch(parsed: Parsed, screen: &Screen) -> Result<Exit, Failure> {
     let with_values = |declared: &args::Declared| values::asked_for(context(declared)?);
     let for_runs = |declared: &args::Declared| values::asked_for_runs(context(declared)?);
     match &parsed.command {
-        Command::Plan(args) => plan::run(args, &with_values(&args.declared)?),
+        Command::Plan(args) => on(with_values(&args.declared)?, |context| plan::run(args, context)),
         // A saved plan has its values.
         Command::Apply(args) if args.plan_file.is_some() => apply::run(args, &context(&args.declared)?),
-        Command::Apply(args) => apply::run(args, &with_values(&args.declared)?),
-        Command::Status(args) => status::run(&with_values(&args.declared)?),
-        Command::Drift(args) => drift::run(args, &with_values(&args.declared)?),
+        Command::Apply(args) => on(with_values(&args.declared)?, |context| apply::run(args, context)),
+        Command::Status(args) => on(with_values(&args.declared)?, status::run),
+        Command::Drift(args) => on(with_values(&args.declared)?, |context| drift::run(args, context)),
         Command::Import(args) => import::run(args, screen, &context::environment()),
-        Command::Restore(args) => restore::run(args, &with_values(&args.declared)?),
-        Command::Rollback(args) => rollback::run(args, &with_values(&args.declared)?),
+        Command::Restore(args) => on(with_values(&args.declared)?, |context| restore::run(args, context)),
+        Command::Rollback(args) => on(with_values(&args.declared)?, |context| rollback::run(args, context)),
         Command::Show(args) => show::run(args, screen),
         Command::Graph(args) if args.file.is_some() => graph::run(args, &context(&args.declared)?),
-        Command::Graph(args) => graph::run(args, &with_values(&args.declared)?),
+        Command::Graph(args) => on(with_values(&args.declared)?, |context| graph::run(args, context)),
         Command::Validate(args) => validate::run(&context(&args.declared)?),
         Command::Fmt(args) => fmt::run(args, screen),
         Command::Backup(args) => match &args.what {
-            None => backup::run(&with_values(&args.declared)?),
-            Some(args::BackupCommand::List(args)) => backup::list(&with_values(&args.declared)?),
-            Some(args::BackupCommand::Verify(args)) => backup::verify(args, &with_values(&args.declared)?),
-            Some(args::BackupCommand::Prune(args)) => backup::prune(args, &with_values(&args.declared)?),
+            None => on(with_values(&args.declared)?, backup::run),
+            Some(args::BackupCommand::List(args)) => on(with_values(&args.declared)?, backup::list),
+            Some(args::BackupCommand::Verify(args)) => {
+                on(with_values(&args.declared)?, |context| backup::verify(args, context))
+            }
+            Some(args::BackupCommand::Prune(args)) => {
+                on(with_values(&args.declared)?, |context| backup::prune(args, context))
+            }
         },
         Command::Runs(args) => match &args.what {
-            None => runs::list(&for_runs(&args.declared)?),
-            Some(args::RunsCommand::Show(args)) => runs::show(args, &for_runs(&args.declared)?),
+            None => on(for_runs(&args.declared)?, runs::list),
+            Some(args::RunsCommand::Show(args)) => on(for_runs(&args.declared)?, |context| runs::show(args, context)),
         },
-        Command::Report(args) => report::run(args, &for_runs(&args.declared)?),
-        Command::Clean(args) => clean::run(args, &with_values(&args.declared)?),
-        Command::Unlock(args) => unlock::run(args, &with_values(&args.declared)?),
+        Command::Report(args) => on(for_runs(&args.declared)?, |context| report::run(args, context)),
+        Command::Clean(args) => on(with_values(&args.declared)?, |context| clean::run(args, context)),
+        Command::Unlock(args) => on(with_values(&args.declared)?, |context| unlock::run(args, context)),
         Command::Explain(args) => explain::run(args, screen),
         Command::Completion(args) => Ok(completion::run(args, screen)),
         Command::Man(args) => man::run(args, screen),
         Command::Version(_) => Ok(version::run(screen)),
     }
+}
+
+/// Runs a command on a spec. Whatever a failure advises is given the same.
+fn on(context: Context, command: impl FnOnce(&Context) -> Result<Exit, Failure>) -> Result<Exit, Failure> {
+    command(&context).map_err(|failure| again::in_failure(&context, failure))
 }
 
 /// The runtime for what talks to hosts. Two workers: one may be busy with digests while the other keeps connections

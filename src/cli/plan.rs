@@ -88,8 +88,5 @@ pub(super) async fn make(context: &Context, session: &Session) -> Result<Planned
     let planned =
         session::patiently(&context.screen, &reporter, session.patience(), session::make_plan(session, &events)).await;
     reporter.close();
-    planned.map_err(|mut failure| {
-        failure.advise(|advice| again::in_advice(context, advice, &session.sensitive));
-        failure
-    })
+    planned
 }

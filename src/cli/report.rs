@@ -74,8 +74,8 @@ pub(super) fn keep_command(state: &State, run: &str, again: &Again) {
 pub(super) fn again_of(context: &Context, records: &Records, id: &str) -> Again {
     match command_of(&records.state, id) {
         // As it was given then: without its variables the spec may declare another version.
-        Some(again) if context.inputs.is_empty() => again::from_here(context, again),
-        _ => again::command(context, &["apply"], &records.sensitive),
+        Some(again) => again::from_here(context, again),
+        None => again::command(context, &["apply"], &records.sensitive),
     }
 }
 

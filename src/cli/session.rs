@@ -48,6 +48,11 @@ pub fn open_records(context: &Context) -> Result<Records, Failure> {
     records(context, Records::open)
 }
 
+/// The variables whose values are never shown, where the spec can be read. Says nothing of it.
+pub fn sensitive(context: &Context) -> Option<Vec<String>> {
+    Some(Records::open(&context.dir, &specs::inputs(context).ok()?, context.cluster.as_deref()).ok()?.sensitive)
+}
+
 /// The runs of it.
 pub fn open_runs(context: &Context) -> Result<Records, Failure> {
     records(context, Records::of_runs)
@@ -203,7 +208,9 @@ pub fn open_for_saved(context: &Context, plan: &Plan) -> Result<Session, Failure
 /// Looks at the cluster again. A plan that does not fit any more is refused, with the differences.
 pub async fn open_saved(session: &Session, plan: &Plan, events: Events<'_>) -> Result<Live, Failure> {
     session.reopen(plan, events).await.map_err(|error| match named(error, session) {
-        Failure::Stale { differences, .. } => Failure::Stale { differences, anew: plan.made_by_words() },
+        Failure::Stale { differences, .. } => {
+            Failure::Stale { differences, anew: format!("`quorate {} -out=FILE`", plan.made_by_words()) }
+        }
         other => other,
     })
 }
@@ -346,7 +353,7 @@ fn failure(error: SessionError, context: &Context) -> Failure {
 pub fn failure_of(error: SessionError) -> Failure {
     match error {
         SessionError::Spec(diagnostics) => specs::failure(diagnostics.0),
-        SessionError::Stale(differences) => Failure::Stale { differences, anew: "plan".to_owned() },
+        SessionError::Stale(differences) => Failure::Stale { differences, anew: "`quorate plan -out=FILE`".to_owned() },
         SessionError::Refused(refusals) => Failure::Refused { cluster: String::new(), refusals },
         error => {
             let told = error.told();

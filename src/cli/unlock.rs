@@ -47,7 +47,7 @@ pub fn run(args: &UnlockArgs, context: &Context) -> Result<Exit, Failure> {
 }
 
 fn ask(context: &Context, holder: &Holder) -> Result<(), Failure> {
-    let todo = ["look there whether it still runs; if it does not: quorate unlock -force"];
+    let todo = ["look there whether it still runs; if it does not: `quorate unlock -force`"];
     approve::can_ask_for("unlock needs somebody who knows that the holder is gone", &todo, &context.screen)?;
     let what = format!(
         "Whether process {} still runs on {} cannot be seen from here. If it does, two runs could change the cluster at once.",

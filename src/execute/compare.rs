@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 
-use crate::etcd::EtcdError;
+use crate::etcd::{Consistency, EtcdError};
 use crate::execute::ExecuteError;
 use crate::execute::compare_keys;
 use crate::execute::effects::{done, skipped};
@@ -15,7 +15,7 @@ use crate::execute::outstanding::Outstanding;
 use crate::execute::world::World;
 use crate::knowledge::Feature;
 use crate::observe::inventory::HashKv;
-use crate::plan::model::StepId;
+use crate::plan::model::{Kind, Plan, StepId};
 use crate::units::{MemberName, Revision};
 
 /// Whom to tell what is waited for, and in which step.
@@ -27,10 +27,10 @@ const MOST_TRIES: u32 = 5;
 const PAUSE: Duration = Duration::from_millis(200);
 
 /// Asks all members at the lowest revision that any of them has.
-///
-/// `is_put_back`: the data is of an earlier time, and so are users and passwords.
-pub async fn compare(world: &World, tell: Tell<'_>, is_put_back: bool) -> Result<EffectResult, ExecuteError> {
-    match compared(world, tell).await {
+pub async fn compare(world: &World, tell: Tell<'_>, plan: &Plan) -> Result<EffectResult, ExecuteError> {
+    // The data is of an earlier time then, and so are users and passwords.
+    let is_put_back = plan.replacement().is_some();
+    match compared(world, tell, plan.kind).await {
         Err(ExecuteError::Etcd(EtcdError::Denied { .. })) if is_put_back => Ok(skipped(
             "authentication is on, and these credentials may not read all keys: nobody has compared the members",
         )),
@@ -38,13 +38,16 @@ pub async fn compare(world: &World, tell: Tell<'_>, is_put_back: bool) -> Result
     }
 }
 
-async fn compared(world: &World, tell: Tell<'_>) -> Result<EffectResult, ExecuteError> {
+async fn compared(world: &World, tell: Tell<'_>, kind: Kind) -> Result<EffectResult, ExecuteError> {
     let versions = join_all(world.members.values().map(|member| member.client.version())).await;
     let versions = versions.into_iter().map(|version| Ok(version?.server)).collect::<Result<Vec<_>, ExecuteError>>()?;
     let Some(oldest) = versions.iter().min() else {
         return Ok(skipped("there are no members"));
     };
-    if !world.knowledge.features(oldest).has(Feature::HashKv) {
+    let features = world.knowledge.features(oldest);
+    // The hash is of v3 keys alone, and a rollback ends with a proof of all.
+    let v2_counts = kind == Kind::Rollback && features.has(Feature::V2Api);
+    if !features.has(Feature::HashKv) || (v2_counts && has_v2_keys(world).await?) {
         return compare_keys::compare(world, tell, oldest).await;
     }
     match by_hash(world, tell).await {
@@ -52,6 +55,18 @@ async fn compared(world: &World, tell: Tell<'_>) -> Result<EffectResult, Execute
         Err(ExecuteError::Etcd(EtcdError::Compacted { .. })) => compare_keys::compare(world, tell, oldest).await,
         result => result,
     }
+}
+
+/// Whether all members let their v2 keys be read, and one has some.
+async fn has_v2_keys(world: &World) -> Result<bool, ExecuteError> {
+    let mut keys = 0;
+    for member in world.members.values() {
+        match member.client.v2_tree(Consistency::Serializable).await {
+            Err(EtcdError::V2NotServed { .. } | EtcdError::Denied { .. }) => return Ok(false),
+            tree => keys += tree?.digest().keys,
+        }
+    }
+    Ok(keys > 0)
 }
 
 async fn by_hash(world: &World, tell: Tell<'_>) -> Result<EffectResult, ExecuteError> {

@@ -163,7 +163,7 @@ impl<'a> Performer<'a> {
             Effect::Backup => take_backup::take(self, step).await,
             Effect::CompareData => {
                 let tell = (self.events, step.id);
-                compare::compare(self.world, tell, self.plan.replacement().is_some()).await
+                compare::compare(self.world, tell, self.plan).await
             }
             Effect::FirstWrite => first_write::write(self, step).await,
             Effect::DeleteV2Keys => v2_keys::delete(self, step).await,

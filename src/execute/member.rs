@@ -291,6 +291,7 @@ pub async fn copy_data(
 ) -> Result<EffectResult, ExecuteError> {
     let member = performer.world.member(&action.member)?;
     let basis = &performer.plan.basis;
+    let listed = basis.member_list.iter().find(|listed| listed.name == action.member.as_str());
     let request = CopyRequest {
         member: action.member.clone(),
         run: performer.run.to_owned(),
@@ -299,6 +300,7 @@ pub async fn copy_data(
         cluster_id: basis.cluster_id,
         member_id: basis.members.get(&action.member).and_then(|member| member.member_id),
         listed: basis.member_list.iter().map(|listed| listed.id).collect(),
+        peer_urls: listed.map(|listed| listed.peer_urls.clone()).unwrap_or_default(),
         taken_at: performer.stopped_at.get(&action.member).cloned().unwrap_or_else(timestamp),
     };
     let bound = copy_bound(size);

@@ -67,14 +67,16 @@ pub async fn put_back(performer: &Performer<'_>, action: &MemberAction) -> Resul
 /// The arguments of a member once the plan has changed its settings, where it does.
 pub fn args_after<'p>(plan: &'p Plan, member: &MemberName) -> Option<&'p Vec<String>> {
     use crate::plan::model::Action;
-    plan.steps().find_map(|step| {
+    let each = plan.steps().filter_map(|step| {
         let change = match &step.action {
             Action::Member(action) if action.member == *member => action.settings.as_ref(),
             Action::ReplaceData(action) if action.member == *member => action.replacement.settings.as_ref(),
             _ => None,
         };
         Some(&change?.args)
-    })
+    });
+    // One that is down may get other files twice: to come up, and for its new binary.
+    each.last()
 }
 
 fn kept_path(performer: &Performer<'_>, member: &MemberName, version: &Version, edit: &FileEdit) -> String {

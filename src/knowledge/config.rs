@@ -122,6 +122,12 @@ pub enum YamlType {
 }
 
 impl YamlType {
+    /// Whether a value of the type with this word will do. A key without a value is as good as none.
+    #[must_use]
+    pub fn takes(self, word: &str) -> bool {
+        word == self.word() || word == "null"
+    }
+
     /// As entries of a config file are told to be.
     #[must_use]
     pub const fn word(self) -> &'static str {

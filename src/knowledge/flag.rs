@@ -18,6 +18,8 @@ pub struct Flag {
     pub env: String,
     /// Its key in a config file, where that is not its name: `client-transport-security.cert-file`.
     pub config_key: Option<String>,
+    /// Versions that have no key for it in a config file.
+    pub not_in_config: Option<Versions>,
     pub kind: FlagKind,
     /// Versions whose flag parser accepts it.
     pub versions: Versions,
@@ -133,6 +135,7 @@ struct Body {
     defaults: Option<BTreeMap<String, String>>,
     env: Option<String>,
     config_key: Option<String>,
+    not_in_config: Option<Versions>,
     renamed_to: Option<String>,
     feature_gate: Option<String>,
     replaced_by: Option<BTreeMap<String, String>>,
@@ -156,6 +159,7 @@ impl Flag {
             env: body.env.unwrap_or_else(|| format!("ETCD_{}", name.replace(['-', '.'], "_").to_uppercase())),
             name,
             config_key: body.config_key,
+            not_in_config: body.not_in_config,
             kind: body.kind,
             versions: body.versions,
             deprecated: body.deprecated,
@@ -189,6 +193,18 @@ impl Flag {
         } else {
             FlagState::Accepted
         }
+    }
+
+    /// Its key in a config file; dots join the levels.
+    #[must_use]
+    pub fn key(&self) -> &str {
+        self.config_key.as_deref().unwrap_or(&self.name)
+    }
+
+    /// False where a version takes the option as an argument or a variable alone.
+    #[must_use]
+    pub fn is_read_from_config(&self, version: &Version) -> bool {
+        self.kind != FlagKind::Ignored && self.not_in_config.as_ref().is_none_or(|without| !without.contains(version))
     }
 
     /// What the server does when the option is not set; `None` where it has none or does not know the option.
@@ -229,6 +245,7 @@ impl Flag {
         std::iter::once(&self.versions)
             .chain(self.deprecated.iter())
             .chain(self.ignored.iter())
+            .chain(self.not_in_config.iter())
             .chain(self.defaults.iter().map(|default| &default.versions))
     }
 

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use crate::etcd::Login;
 use crate::observe::inventory::MemberFacts;
-use crate::observe::member::absolute;
 use crate::spec::model::{ClientAccess, Member, Password, Pem};
+use crate::units::absolute;
 
 /// Where a member's client port is, as seen from its host.
 #[derive(Debug, Clone, PartialEq, Eq)]

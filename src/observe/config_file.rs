@@ -1,13 +1,16 @@
-//! etcd's config file: YAML in, options out. Only what etcd reads is kept: one level of keys, and one more below the
-//! two transport-security keys. Values keep whether they were quoted, since etcd's types depend on it.
+//! etcd's config file: YAML in, options out. Values keep whether they were quoted, since etcd's types depend on it.
 
 use std::ops::Range;
 
 use saphyr_parser::{Event, Parser, ScalarStyle};
 
+use crate::knowledge::{Flag, FlagKind, Knowledge};
+use crate::observe::inventory::{OptionFact, OptionSource};
+use crate::units::{GoDuration, Version};
+
 /// Most entries of a config file that are read.
 const MOST_ENTRIES: usize = 2000;
-/// Deepest nesting that is followed; etcd's own goes to two.
+/// Deepest nesting that is followed; etcd's own goes to four.
 const DEEPEST: usize = 32;
 
 /// One value of a config file.
@@ -21,26 +24,41 @@ pub struct Entry {
 }
 
 impl Entry {
-    /// The command line's name for the same option.
-    pub fn option(&self) -> String {
-        let renamed = |section: &str, rest: &str| match (section, rest) {
-            ("client", "crl-file") => "client-crl-file".to_owned(),
-            ("client", name) if name.starts_with("allowed-") => format!("client-cert-{name}"),
-            ("peer", name) if name.starts_with("allowed-") => format!("peer-cert-{name}"),
-            ("client", name) => name.to_owned(),
-            (_, name) => format!("peer-{name}"),
-        };
-        if let Some(rest) = self.key.strip_prefix("client-transport-security.") {
-            renamed("client", rest)
-        } else if let Some(rest) = self.key.strip_prefix("peer-transport-security.") {
-            renamed("peer", rest)
-        } else if self.key == "experimental-snapshot-catch-up-entries" {
-            // The file spells it so, the command line otherwise.
-            "experimental-snapshot-catchup-entries".to_owned()
-        } else {
-            self.key.clone()
+    /// A key with nothing behind it: etcd keeps its default.
+    pub fn is_null(&self) -> bool {
+        self.yaml_type == "null"
+    }
+
+    /// The value as it would be written on the command line.
+    fn value_for(&self, flag: &Flag) -> String {
+        match (flag.kind, self.yaml_type, self.value.parse()) {
+            (FlagKind::Duration, "int", Ok(nanoseconds)) => GoDuration(nanoseconds).to_string(),
+            (FlagKind::Bool, "bool", _) => {
+                ["true", "yes", "on"].iter().any(|word| self.value.eq_ignore_ascii_case(word)).to_string()
+            }
+            _ => self.value.clone(),
         }
     }
+}
+
+/// One option for each entry, with the name and value that it has on the command line. Not effective is what `version` passes over: a key
+/// without a value, one that comes again, and one that it has no use for there, such as `client-cert-auth` outside of its section.
+pub fn options(entries: &[Entry], version: Option<&Version>, knowledge: &Knowledge) -> Vec<OptionFact> {
+    let option = |(place, entry): (usize, &Entry)| {
+        let flag = knowledge.flags().iter().find(|flag| flag.key() == entry.key);
+        let is_read = match flag {
+            Some(flag) => version.is_none_or(|version| flag.is_read_from_config(version)),
+            // Somebody's own build may have more options.
+            None => knowledge.flag(&entry.key).is_none(),
+        };
+        OptionFact {
+            name: flag.map_or(&entry.key, |flag| &flag.name).clone(),
+            value: flag.map_or_else(|| entry.value.clone(), |flag| entry.value_for(flag)),
+            source: OptionSource::ConfigFile { key: entry.key.clone(), yaml_type: entry.yaml_type.to_owned() },
+            effective: is_read && !entry.is_null() && entries[place + 1..].iter().all(|later| later.key != entry.key),
+        }
+    };
+    entries.iter().enumerate().map(option).collect()
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -184,6 +202,7 @@ impl Reader {
             _ => 0..0,
         };
         if !in_list {
+            let value = if yaml_type == "null" { String::new() } else { value };
             let entry = Entry { key: keys.join("."), value, yaml_type };
             self.entries.push((entry, Place { key: of_key, value: at }));
         }
@@ -214,6 +233,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+    use crate::plan::testing::{KNOWLEDGE, version};
 
     fn entry(key: &str, value: &str, yaml_type: &'static str) -> Entry {
         Entry { key: key.to_owned(), value: value.to_owned(), yaml_type }
@@ -245,12 +265,25 @@ mod tests {
 
     #[test]
     fn keys_of_the_file_have_names_on_the_command_line() {
-        let option = |key: &str| entry(key, "", "string").option();
+        let option = |key: &str| options(&[entry(key, "", "string")], None, &KNOWLEDGE).remove(0).name;
         assert_eq!(option("client-transport-security.cert-file"), "cert-file");
         assert_eq!(option("peer-transport-security.cert-file"), "peer-cert-file");
         assert_eq!(option("peer-transport-security.client-cert-auth"), "peer-client-cert-auth");
         assert_eq!(option("peer-transport-security.allowed-cn"), "peer-cert-allowed-cn");
         assert_eq!(option("listen-client-urls"), "listen-client-urls");
+    }
+
+    #[test]
+    fn only_what_the_version_reads_counts() {
+        let text = "name: a\nname: b\nclient-cert-auth: true\nclient-crl-file: /crl\nwal-dir: null\nenable-v2: yes\n\
+                    grpc-keepalive-timeout: 30000000000\npeer-transport-security:\n  allowed-cn: [x]\n";
+        let counts = |release: &str| -> Vec<String> {
+            let all = options(&parse(text).unwrap(), Some(&version(release)), &KNOWLEDGE);
+            all.iter().filter(|set| set.effective).map(|set| format!("{}={}", set.name, set.value)).collect()
+        };
+        let all = ["name=b", "enable-v2=true", "grpc-keepalive-timeout=30s", "peer-cert-allowed-cn=x"];
+        assert_eq!(counts("3.5.33"), all);
+        assert_eq!(counts("3.4.23"), all[..3]);
     }
 
     #[test]

@@ -13,13 +13,13 @@ use crate::observe::inventory::{
 };
 use crate::observe::log_head;
 use crate::observe::member::{
-    AUTHORITIES, CERTIFICATES, Declared, Resolved, Setup, absolute, declared_data_dir, new_binary, resolve, version_of,
+    AUTHORITIES, CERTIFICATES, Declared, Resolved, Setup, declared_data_dir, new_binary, resolve, version_of,
 };
 use crate::observe::options::Sources;
 use crate::observe::settings::{SettingsFile, SettingsKind, read_note};
 use crate::observe::text;
 use crate::spec::model::Runtime;
-use crate::units::{Bytes, ClusterId, MemberId, MemberName, RaftIndex, Sha256, Version};
+use crate::units::{Bytes, ClusterId, MemberId, MemberName, RaftIndex, Sha256, Version, absolute};
 
 /// Puts together what was seen of the host.
 pub fn host_facts(answer: &Answer, setup: &Setup, declared: &Declared<'_>, now: OffsetDateTime) -> HostFacts {
@@ -359,6 +359,8 @@ struct PointNote {
     member_id: Option<MemberId>,
     #[serde(default)]
     listed: BTreeSet<MemberId>,
+    #[serde(default)]
+    peer_urls: Vec<String>,
     given_up: Option<String>,
     /// Of log and snapshots, both folders together.
     files: Option<u64>,
@@ -380,6 +382,7 @@ fn rollback_point(point: &Point) -> Option<RollbackPointFacts> {
         cluster_id: note.cluster_id,
         member_id: note.member_id,
         listed: note.listed,
+        peer_urls: note.peer_urls.iter().map(|url| text::shown(url.as_bytes())).collect(),
         given_up: note.given_up.map(|run| text::shown(run.as_bytes())),
         changed_since: point.changed,
         files: point.files.unwrap_or_default(),

@@ -8,13 +8,14 @@ use time::macros::datetime;
 use super::answer::{Answer, File};
 use super::inventory::{HostFacts, OptionFact};
 use super::member::{self, Declared};
-use super::options::{Sources, is_secret};
+use super::options::Sources;
 use super::records::RecordError;
 use super::{access, certificates, config_file, facts, records, systemd};
 use crate::fuzzing::harmless;
 use crate::knowledge::Knowledge;
 use crate::spec::model::{ClientAccess, Member, Runtime};
 use crate::units::Version;
+use crate::units::is_secret;
 
 const NOW: OffsetDateTime = datetime!(2026-11-21 12:00 UTC);
 pub const NONCE: &str = "n";
@@ -50,11 +51,8 @@ pub fn config(text: &str) {
     match config_file::parse(text) {
         Ok(entries) => {
             assert!(entries.len() <= 2000);
-            for entry in &entries {
-                let _ = entry.option();
-            }
             let knowledge = &crate::plan::testing::KNOWLEDGE;
-            judge(&Sources::default().options(Some(&entries), knowledge));
+            judge(&Sources::default().options(Some(config_file::options(&entries, None, knowledge)), knowledge));
         }
         Err(error) => harmless(&error.to_string()),
     }

@@ -11,7 +11,7 @@ use crate::observe::inventory::{OptionFact, OptionSource};
 use crate::observe::options::Sources;
 use crate::observe::{config_file, systemd};
 use crate::spec::model::{Member, Ownership, Runtime};
-use crate::units::Version;
+use crate::units::{Version, absolute};
 
 /// Where a created member has its data under systemd when the spec does not say.
 pub const DEFAULT_DATA_DIR: &str = "/var/lib/etcd";
@@ -302,7 +302,7 @@ pub fn resolve(answer: &Answer, setup: &Setup, sources: &Sources, knowledge: &Kn
     let text = std::str::from_utf8(&file.content).map_err(|_| format!("the config file {path} is not UTF-8"))?;
     let entries = config_file::parse(text).map_err(|error| format!("the config file {path}: {error}"))?;
     Ok(Resolved {
-        options: sources.options(Some(&entries), knowledge),
+        options: sources.options(Some(config_file::options(&entries, version.as_ref(), knowledge)), knowledge),
         config_text: Some(file.content.clone()),
         config_file: Some(path),
     })
@@ -403,16 +403,4 @@ pub fn etcd_version(line: &str) -> Option<Version> {
     let named = words.next()?.eq_ignore_ascii_case("etcd");
     let version = words.next()?.trim_end_matches(':').eq_ignore_ascii_case("version");
     (named && version).then(|| words.next()?.parse().ok()).flatten()
-}
-
-/// A path without trailing slashes, from the folder it starts at.
-pub fn absolute(path: &str, base: &str) -> String {
-    let path = match path.starts_with('/') {
-        true => path.to_owned(),
-        false => format!("{}/{}", base.trim_end_matches('/'), path.trim_start_matches("./")),
-    };
-    match path.trim_end_matches('/') {
-        "" => "/".to_owned(),
-        trimmed => trimmed.to_owned(),
-    }
 }

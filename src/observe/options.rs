@@ -4,12 +4,8 @@
 use sha2::Digest as _;
 
 use crate::knowledge::{Feature, FlagKind, Knowledge};
-use crate::observe::config_file;
 use crate::observe::inventory::{OptionFact, OptionSource};
-use crate::units::{Sha256, Version};
-
-/// What stands in the place of a value that is a secret.
-const HIDDEN: &str = "(hidden)";
+use crate::units::{HIDDEN, Sha256, Version, is_secret, without_secrets};
 
 /// What a member is started with.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -64,12 +60,6 @@ fn is_boolean(name: &str, knowledge: &Knowledge) -> bool {
     matches!(name, "help" | "h") || knowledge.flag(name).is_some_and(|flag| flag.kind == FlagKind::Bool)
 }
 
-/// Names of variables and options whose values are nobody's business.
-pub fn is_secret(name: &str) -> bool {
-    let name = name.to_ascii_lowercase();
-    name.contains("password") || name.contains("secret")
-}
-
 /// `ETCD_LISTEN_CLIENT_URLS` is `listen-client-urls`.
 fn option_of_variable(name: &str) -> Option<String> {
     let rest = name.strip_prefix("ETCD_").filter(|rest| !rest.is_empty())?;
@@ -93,7 +83,7 @@ impl Sources {
 
     /// All options with their sources. Within a source the last one counts; between sources: a config file hides
     /// everything else, an argument hides a variable.
-    pub fn options(&self, config: Option<&[config_file::Entry]>, knowledge: &Knowledge) -> Vec<OptionFact> {
+    pub fn options(&self, config: Option<Vec<OptionFact>>, knowledge: &Knowledge) -> Vec<OptionFact> {
         let mut facts = Vec::new();
         let flags = flags(&self.args, knowledge);
         for (place, flag) in flags.iter().enumerate() {
@@ -107,10 +97,7 @@ impl Sources {
             let hidden = value.is_empty() || config.is_some() || flags.iter().any(|flag| flag.name == option);
             facts.push(fact(option, value, OptionSource::Environment, !hidden));
         }
-        for entry in config.unwrap_or_default() {
-            let source = OptionSource::ConfigFile { key: entry.key.clone(), yaml_type: entry.yaml_type.to_owned() };
-            facts.push(fact(entry.option(), &entry.value, source, true));
-        }
+        facts.extend(config.into_iter().flatten().map(|set| fact(set.name, &set.value, set.source, set.effective)));
         facts
     }
 
@@ -137,7 +124,7 @@ impl Sources {
                     }
                 }
             } else {
-                shown.push(arg.clone());
+                shown.push(without_secrets(arg).into_owned());
             }
         }
         shown
@@ -168,7 +155,7 @@ impl Sources {
 }
 
 fn fact(name: String, value: &str, source: OptionSource, effective: bool) -> OptionFact {
-    let value = if is_secret(&name) { HIDDEN.to_owned() } else { value.to_owned() };
+    let value = if is_secret(&name) { HIDDEN.to_owned() } else { without_secrets(value).into_owned() };
     OptionFact { name, value, source, effective }
 }
 
@@ -177,6 +164,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+    use crate::observe::config_file;
 
     fn known() -> Knowledge {
         Knowledge::embedded().unwrap()
@@ -219,7 +207,7 @@ mod tests {
         let both = sources(&["--name=flag"], &[("ETCD_NAME", "variable"), ("ETCD_DATA_DIR", "/e"), ("ETCD_DEBUG", "")]);
         assert_eq!(effective(&both.options(None, &known())), [("name", "flag"), ("data-dir", "/e")]);
         let config = config_file::parse("name: file\n").unwrap();
-        let facts = both.options(Some(&config), &known());
+        let facts = both.options(Some(config_file::options(&config, None, &known())), &known());
         assert_eq!(effective(&facts), [("name", "file")]);
         assert_eq!(facts.len(), 5);
     }

@@ -438,6 +438,19 @@ find_along() { # UNITS
     done
 }
 
+# Of a folder of drop-ins that is new since its last reload, systemd says nothing at all. It tells each name once: one hides another.
+find_unread_drop_ins() {
+    unit_id=$nl$told
+    unit_id=${unit_id#*"${nl}Id="}
+    unit_id=${unit_id%%"$nl"*}
+    set +f
+    for file in "/etc/systemd/system/$unit_id".d/*.conf "/run/systemd/system/$unit_id".d/*.conf; do
+        case $told in *"/${file##*/}"*) continue ;; esac
+        if [ -f "$file" ] && [ ! -L "$file" ]; then told=${told}UnreadDropIn=yes$nl; fi
+    done
+    set -f
+}
+
 tell_unit() {
     command -v systemctl >/dev/null 2>&1 || return 0
     show=$(systemctl show --no-pager -p Id -p LoadState -p ActiveState -p SubState -p UnitFileState -p MainPID \
@@ -508,6 +521,7 @@ tell_unit() {
         esac
     done
     [ -z "$hanging" ] || find_along "$hanging"
+    [ -z "$files" ] || find_unread_drop_ins
     tell_text unit "$told"
     unit_files=$files
     for file in $files; do

@@ -3,8 +3,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::observe::options::is_secret;
-use crate::units::{MemberName, Sha256, Version};
+use crate::units::{MemberName, Sha256, Version, is_secret, without_secrets};
 
 /// Format of the note beside a kept file. One that does not match is not acted on.
 pub const KEPT_SETTINGS_FORMAT: u32 = 1;
@@ -104,7 +103,7 @@ impl FileEdit {
     pub fn of(file: &SettingsFile, text: &str) -> Result<Self, String> {
         let hunks = hunks(&file.text, text);
         let lines = || hunks.iter().flat_map(|hunk| hunk.old.iter().chain(&hunk.new));
-        if lines().any(|line| is_secret(line)) {
+        if lines().any(|line| is_secret(line) || without_secrets(line) != *line) {
             return Err(format!("a line of {} that would change holds a secret, which goes into no plan", file.path));
         }
         if lines().count() > MOST_LINES {

@@ -45,7 +45,7 @@ impl Properties {
             sub_state: text("SubState"),
             file_state: text("UnitFileState"),
             main_pid: self.get("MainPID").parse().ok().filter(|&pid| pid != 0),
-            need_daemon_reload: self.get("NeedDaemonReload") == "yes",
+            need_daemon_reload: self.get("NeedDaemonReload") == "yes" || self.get("UnreadDropIn") == "yes",
             kind: text("Type"),
             restart: text("Restart"),
             fragment_path: path("FragmentPath"),

@@ -1,12 +1,14 @@
 //! Texts of hosts, made fit for a message.
 
+use crate::units::without_secrets;
+
 /// Most characters of a foreign text that a message shows.
 const SHOWN: usize = 200;
 
-/// One line, cut, control characters and direction marks escaped.
+/// One line, cut, secrets hidden, control characters and direction marks escaped.
 pub fn shown(bytes: &[u8]) -> String {
     // No character is longer than four bytes.
-    let text = String::from_utf8_lossy(&bytes[..bytes.len().min(SHOWN * 4)]).trim().to_owned();
+    let text = without_secrets(&String::from_utf8_lossy(&bytes[..bytes.len().min(SHOWN * 4)])).trim().to_owned();
     if text.is_empty() {
         return "nothing was printed".to_owned();
     }

@@ -2,6 +2,7 @@
 
 use crate::knowledge::{Feature, Knowledge};
 use crate::plan::findings::{Findings, Words};
+use crate::plan::model::Replacement;
 use crate::plan::settings::at_start;
 use crate::plan::survey::{Standing, Survey, Surveyed};
 use crate::spec::model::{Cluster, Toggle};
@@ -15,6 +16,42 @@ pub fn check(survey: &Survey<'_>, findings: &mut Findings) {
         forced(member, findings);
         without_log(member, findings);
     }
+}
+
+/// All members had their new data when a rollback or restore was cut off: refuses where one has it no more. Started so, it would make an
+/// empty cluster with others like it.
+pub fn replaced_data_there(survey: &Survey<'_>, note: &Replacement, findings: &mut Findings) {
+    for member in &survey.members {
+        let Some(data) = member.facts().map(|facts| &facts.data_dir) else { continue };
+        let is = match (data.has_member, data.lacks_log) {
+            (false, _) => "is no member data",
+            (true, true) if member.etcd().is_none() => "is data without its log",
+            (true, _) if is_behind_its_copy(member, survey, note) => "is less than its rollback point held",
+            (true, _) => continue,
+        };
+        findings.refuse(
+            "member-has-data",
+            Some(member.view),
+            Words {
+                seen: format!("{} had its data from run {}, and now there {is} in {}", member.view.name, note.id.as_deref().unwrap_or("?"), data.path),
+                must: "a member is started on the data that was put in place: without, it begins a new, empty cluster".to_owned(),
+                fix: "see whether the disks with its data and its log are mounted (stop the member first), and run this again; where the \
+                      data is lost, `quorate restore -anew BACKUP`".to_owned(),
+            },
+            None,
+        );
+    }
+}
+
+/// A leader has all that was committed when the copies were taken, unless its host has started it on nothing.
+fn is_behind_its_copy(member: &Surveyed<'_>, survey: &Survey<'_>, note: &Replacement) -> bool {
+    let name = &member.view.name;
+    let indexes = || {
+        let copy = note.members.get(name)?.copy_of.as_ref()?;
+        let point = member.facts()?.data_dir.rollback_points.iter().find(|point| point.path == copy.data)?;
+        member.etcd().filter(|etcd| etcd.unhealthy.is_none())?.raft_index.zip(point.raft_index)
+    };
+    survey.leader() == Some(name) && indexes().is_some_and(|(now, then)| now < then)
 }
 
 /// Refuses where a start would make a cluster of one member.

@@ -269,7 +269,7 @@ fn assemble(input: &Input<'_>, survey: &Survey<'_>, action: BackupAction, live: 
             clients: Vec::new(),
             advisories: Vec::new(),
         }],
-        given: Vec::new(),
+        given: Default::default(),
         later: Vec::new(),
         checks: Vec::new(),
         warnings: Vec::new(),

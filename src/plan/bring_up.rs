@@ -174,11 +174,11 @@ pub fn one_by_one(from: &Ingredients<'_>, steps: &mut Numbered) {
 
 /// What a member that is down lacks for the binary that is in place: an interrupted run has swapped that and no more, or the
 /// binary that it had is back and its files are not.
-fn settings_for_start(from: &Ingredients<'_>, member: &Surveyed<'_>, version: &Version) -> Option<SettingsChange> {
+pub fn settings_for_start(from: &Ingredients<'_>, member: &Surveyed<'_>, version: &Version) -> Option<SettingsChange> {
     if *version == from.way.to {
         settings::change(from.cluster, from.way, member, from.knowledge)
     } else {
-        settings::back_to_start(member, version, from.knowledge)
+        settings::to_start(from.cluster, (member, from.survey), version, from.knowledge)
     }
 }
 

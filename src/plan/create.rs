@@ -13,7 +13,7 @@ use crate::plan::releases::pins;
 use crate::plan::survey::{Standing, Survey, Surveyed};
 use crate::plan::upgrade::release_size;
 use crate::plan::{Creation, Input, basis, declared, estimate, health, layout, room, start, target};
-use crate::runtime::{CreateSpec, member_args, render_unit};
+use crate::runtime::{CreateSpec, Site, member_args, render_unit};
 use crate::spec::model::{Cluster, Member, Runtime};
 use crate::spec::schemes::{self, Misfit};
 use crate::units::{MemberName, Span, Version};
@@ -478,10 +478,10 @@ fn token(input: &Input<'_>, survey: &Survey<'_>) -> String {
     )
 }
 
-/// Where the data of a declared member goes when it is made.
-pub fn data_home(cluster: &Cluster, name: &MemberName) -> Option<String> {
+/// Where data and log of a declared member go when it is made.
+pub fn site(cluster: &Cluster, name: &MemberName) -> Option<Site> {
     let declared = cluster.members.iter().find(|member| member.name == *name)?;
-    Some(create_spec(cluster, declared, BTreeMap::new()).site().ok()?.data_dir)
+    create_spec(cluster, declared, BTreeMap::new()).site().ok()
 }
 
 /// What a new member is made from.
@@ -578,7 +578,7 @@ pub(super) fn assemble(
             clients: Vec::new(),
             advisories: Vec::new(),
         }],
-        given: Vec::new(),
+        given: Default::default(),
         later: Vec::new(),
         checks: findings.checks,
         warnings: findings.warnings,

@@ -467,7 +467,9 @@ pub(crate) const NO_SPACE: &str = "NOSPACE";
 /// What to do about an alarm of this kind.
 pub(crate) fn cure_of_alarm(kind: &str) -> &'static str {
     match kind {
-        NO_SPACE => "compact, defragment each member, then `etcdctl alarm disarm`; raise quota-backend-bytes if needed",
+        NO_SPACE => {
+            "compact, defragment each member, then `etcdctl alarm disarm`; after that raise quota-backend-bytes if needed"
+        }
         "CORRUPT" => "find the member whose data differs (HashKV), replace it, then `etcdctl alarm disarm`",
         _ => "find its cause, then `etcdctl alarm disarm`",
     }

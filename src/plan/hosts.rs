@@ -13,7 +13,7 @@ use crate::plan::findings::{Findings, Words, whom};
 use crate::plan::survey::{Standing, Survey, Surveyed};
 use crate::plan::target::Way;
 use crate::plan::{declared, layout, settings};
-use crate::settings::{is_as_declared, live};
+use crate::settings::{is_as_declared, line_to_write, live};
 use crate::spec::model::{Cluster, Member, Runtime, SettingsPolicy, Systemd, Toggle};
 use crate::units::{Bytes, MemberName, Span};
 
@@ -478,7 +478,19 @@ fn options_declared(
                 "take it out of `settings` until all members run {}: {present} does not know it",
                 cluster.version
             ),
-            None => "set it where the member is configured and restart it, or take it out of `settings`".to_owned(),
+            None => match facts
+                .config_file
+                .as_ref()
+                .map(|file| (file, line_to_write(name, declared, &cluster.version, knowledge)))
+            {
+                Some((file, Ok(line))) => {
+                    format!("write {line} in {file} and restart the member, or take it out of `settings`")
+                }
+                Some((_, Err(_))) => {
+                    "start the member by arguments instead of its config file, or take it out of `settings`".to_owned()
+                }
+                None => "set it where the member is configured and restart it, or take it out of `settings`".to_owned(),
+            },
         };
         let instead = match why {
             _ if is_place => " (with the data: it does not move by itself)".to_owned(),

@@ -423,7 +423,7 @@ fn assemble(input: &Input<'_>, survey: &Survey<'_>, way: &Way, findings: Finding
         },
         releases: if stages { input.releases.to_vec() } else { Vec::new() },
         rungs,
-        given: Vec::new(),
+        given: Default::default(),
         later: Vec::new(),
         checks,
         warnings: findings.warnings,

@@ -12,7 +12,7 @@ use crate::plan::settings;
 use crate::plan::survey::Surveyed;
 use crate::plan::target::Way;
 use crate::plan::upgrade;
-use crate::settings::{FEATURE_GATES, Rewrite, Unfit, gates, older_form};
+use crate::settings::{FEATURE_GATES, Rewrite, Unfit, gates, line_to_write, older_form};
 use crate::spec::model::{Cluster, SettingsPolicy};
 use crate::units::Version;
 
@@ -33,7 +33,11 @@ pub fn check(cluster: &Cluster, way: &Way, members: &[Surveyed<'_>], knowledge: 
         for option in &at_start.options {
             options += 1;
             let stays = rewritten.as_ref().and_then(|rewrite| why_it_stays(option, rewrite));
-            flag(option, way, member, &at_start, stays, knowledge, findings);
+            if option.effective || !is_in_file(option) {
+                flag(option, way, member, &at_start, stays, knowledge, findings);
+            } else if at_start.option(&option.name).is_none() {
+                passed_over(option, member, (&way.to, knowledge), findings);
+            }
         }
         if let Some(change) = rewritten.as_ref().and_then(|rewrite| rewrite.change.as_ref()) {
             let files: Vec<&str> = change.files.iter().map(|file| file.path.as_str()).collect();
@@ -43,11 +47,11 @@ pub fn check(cluster: &Cluster, way: &Way, members: &[Surveyed<'_>], knowledge: 
         }
         let mut can_help = findings.refusals.len() > refused;
         for rule in knowledge.config_rules(&way.to) {
-            let broken = violations((cluster, knowledge), rule, member, &at_start);
+            let broken = violations((cluster, &way.to, knowledge), rule, member, &at_start);
             let before = if broken.is_empty() || rewritten.is_none() {
                 Vec::new()
             } else {
-                violations((cluster, knowledge), rule, member, &settings::at_start(facts))
+                violations((cluster, &way.to, knowledge), rule, member, &settings::at_start(facts))
             };
             for broken in broken {
                 // Nobody runs with it yet: it is the spec that asks for it.
@@ -55,7 +59,9 @@ pub fn check(cluster: &Cluster, way: &Way, members: &[Surveyed<'_>], knowledge: 
                 report(rule, &broken, is_declared, (way, member, &at_start), findings);
                 can_help |= matches!(
                     &rule.rule,
-                    ConfigRuleKind::ValueRefused { instead: Some(_), .. } | ConfigRuleKind::SetInOnePlace {}
+                    ConfigRuleKind::ValueRefused { instead: Some(_), .. }
+                        | ConfigRuleKind::SetInOnePlace {}
+                        | ConfigRuleKind::ConfigKeyType { .. }
                 );
             }
         }
@@ -102,6 +108,29 @@ fn why_it_stays<'r>(option: &OptionFact, rewrite: &'r Rewrite) -> Option<&'r str
     rewrite.unfit.iter().find(is_it).map(|unfit| unfit.why.as_str())
 }
 
+fn is_in_file(option: &OptionFact) -> bool {
+    matches!(option.source, OptionSource::ConfigFile { .. })
+}
+
+/// Whoever wrote an option where etcd does not look for it believes that it holds.
+fn passed_over(
+    option: &OptionFact,
+    member: &Surveyed<'_>,
+    (to, knowledge): (&Version, &Knowledge),
+    findings: &mut Findings,
+) {
+    let (OptionSource::ConfigFile { key, .. }, Some(flag)) = (&option.source, knowledge.flag(&option.name)) else {
+        return;
+    };
+    if option.value.is_empty() || !flag.versions.contains(to) || (flag.key() == key && flag.is_read_from_config(to)) {
+        return;
+    }
+    let how = line_to_write(&option.name, &option.value, to, knowledge)
+        .map_or_else(|why| why, |line| format!("it reads {line}"));
+    let text = format!("{} is set {}, where etcd ignores it: {how}", option.name, place(option, member));
+    findings.warn("option-without-effect", Some(&member.view.name), text, None);
+}
+
 fn flag(
     option: &OptionFact,
     way: &Way,
@@ -140,7 +169,7 @@ fn flag(
         newer_form(option, instead)
     };
     let present = present(member, way);
-    let instead = mend(&other, (present, &way.to), knowledge);
+    let instead = mend(option, &other, (present, &way.to), knowledge);
     let advice = advice
         .filter(|_| !way.goes_down())
         .map_or_else(String::new, |advice| format!(" ({})", advice.trim_end_matches('.')));
@@ -203,11 +232,25 @@ fn guarded_otherwise(option: &OptionFact, instead: Option<&Replacement>, facts: 
 
 /// What to do about an option that the version to come does not know. What takes its place may be unknown to the version that
 /// runs: a member that was restarted with it would not come up.
-fn mend(other: &[(String, String)], (present, to): (&Version, &Version), knowledge: &Knowledge) -> String {
+fn mend(
+    option: &OptionFact,
+    other: &[(String, String)],
+    (present, to): (&Version, &Version),
+    knowledge: &Knowledge,
+) -> String {
     if other.is_empty() {
         return "remove it".to_owned();
     }
-    let text = other.iter().map(|(name, value)| format!("--{name}={value}")).collect::<Vec<_>>().join(" ");
+    let text = if is_in_file(option) {
+        let lines: Result<Vec<_>, _> =
+            other.iter().map(|(name, value)| line_to_write(name, value, to, knowledge)).collect();
+        match lines {
+            Ok(lines) => lines.join(" and "),
+            Err(why) => return format!("remove it ({why})"),
+        }
+    } else {
+        other.iter().map(|(name, value)| format!("--{name}={value}")).collect::<Vec<_>>().join(" ")
+    };
     let takes = |name: &str| !matches!(knowledge.flag_state(name, present), FlagState::Absent { .. });
     if other.iter().all(|(name, _)| takes(name)) {
         format!("write {text} instead")
@@ -304,7 +347,7 @@ fn known_gates(set: &OptionFact, known: &[String]) -> String {
 
 /// What in a member's configuration breaks a rule; one sentence each.
 fn violations(
-    (cluster, knowledge): (&Cluster, &Knowledge),
+    (cluster, to, knowledge): (&Cluster, &Version, &Knowledge),
     rule: &ConfigRule,
     member: &Surveyed<'_>,
     facts: &MemberFacts,
@@ -342,7 +385,7 @@ fn violations(
             wrong.then(|| format!("{} has mode {}", facts.data_dir.path, facts.data_dir.mode)).into_iter().collect()
         }
         ConfigRuleKind::PeerCertificatesNameHosts { unless } => {
-            if value(unless) == Some("true") {
+            if is_on(unless, facts, to, knowledge) {
                 Vec::new()
             } else {
                 peer_certificate(cluster, member, facts)
@@ -381,6 +424,20 @@ fn violations(
             })
             .collect(),
     }
+}
+
+/// Whether a version finds a switch on, under whichever of its names it knows.
+fn is_on(switch: &str, facts: &MemberFacts, to: &Version, knowledge: &Knowledge) -> bool {
+    let Some(flag) = knowledge.flag(switch) else { return false };
+    let renamed = match &flag.replacement {
+        Some(Replacement::Renamed { to }) => knowledge.flag(to),
+        _ => None,
+    };
+    std::iter::once(flag).chain(renamed).filter(|flag| flag.versions.contains(to)).any(|flag| {
+        facts
+            .option(&flag.name)
+            .is_some_and(|set| set.value == "true" && (!is_in_file(set) || flag.is_read_from_config(to)))
+    })
 }
 
 /// The options that are set and have something else in their place since.
@@ -424,7 +481,7 @@ fn config_types<'f>(
     wanted: YamlType,
 ) -> impl Iterator<Item = (&'f str, &'f str)> {
     facts.options.iter().filter_map(move |option| match &option.source {
-        OptionSource::ConfigFile { key, yaml_type } if keys.contains(key) && yaml_type != wanted.word() => {
+        OptionSource::ConfigFile { key, yaml_type } if keys.contains(key) && !wanted.takes(yaml_type) => {
             Some((key.as_str(), yaml_type.as_str()))
         }
         _ => None,

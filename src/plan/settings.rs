@@ -10,7 +10,7 @@ use crate::observe::options::Sources;
 use crate::observe::settings::{FileEdit, KeptSettings, SettingsChange, SettingsFile};
 use crate::plan::findings::Findings;
 use crate::plan::readd;
-use crate::plan::survey::Surveyed;
+use crate::plan::survey::{Survey, Surveyed};
 use crate::plan::target::Way;
 use crate::settings::{Rewrite, Wanted, is_as_declared, live, rewrite};
 use crate::spec::model::{Cluster, SettingsPolicy};
@@ -143,12 +143,49 @@ pub fn back(member: &Surveyed<'_>, to: &Version) -> Option<SettingsChange> {
     Some(SettingsChange { files, args_before: at_start(facts).args.clone(), args })
 }
 
-/// The same for a member that is down on that version, and is to be started: only where its files, as they are, are not for that. Of what
-/// an earlier climb wrote, all may have held for the older version as well, and have served there since.
-pub fn back_to_start(member: &Surveyed<'_>, to: &Version, knowledge: &Knowledge) -> Option<SettingsChange> {
-    let as_it_is = rewrite(&at_start(member.facts()?), (None, to), &Wanted::default(), knowledge);
-    let starts = as_it_is.change.is_none() && as_it_is.unfit.is_empty();
-    back(member, to).filter(|_| !starts)
+/// What a member that is down needs to start on a binary which is not the declared one: a run was cut off between its binary and its files.
+/// They go back to what they were with that binary, or, where it never had it, on to what that takes. Files that do as they are stay: of
+/// what an earlier climb wrote, all may have held for the older version as well, and have served there since.
+pub fn to_start(
+    cluster: &Cluster,
+    (member, survey): (&Surveyed<'_>, &Survey<'_>),
+    version: &Version,
+    knowledge: &Knowledge,
+) -> Option<SettingsChange> {
+    let back = back(member, version);
+    let above = knowledge.next_minor(version.minor()).and_then(|next| knowledge.rung(version.minor(), next));
+    let mut set = above.map(|rung| to_bear(rung, version, knowledge)).unwrap_or_default();
+    // Only a cluster that has come down needs it: then this member had it, or others have.
+    set.retain(|option, _| {
+        back.iter().flat_map(SettingsChange::diff).any(|line| line.contains(option))
+            || survey.members.iter().filter_map(Surveyed::facts).any(|facts| facts.option(option).is_some())
+    });
+    let fitted = rewrite(&at_start(member.facts()?), (None, version), &Wanted { set, ..Wanted::default() }, knowledge);
+    if fitted.change.is_none() && fitted.unfit.is_empty() {
+        return None;
+    }
+    back.or(fitted.change.filter(|_| cluster.rollout.settings == SettingsPolicy::Rewrite))
+}
+
+/// `change`, which was made for the files as they are, for what they are once `first` has brought their member up.
+pub fn following(
+    facts: &MemberFacts,
+    first: &SettingsChange,
+    change: Option<SettingsChange>,
+) -> Option<SettingsChange> {
+    let mut whole = first.reversed();
+    let Some(change) = change else { return Some(whole) };
+    for edit in change.files {
+        let Some(undone) = whole.files.iter_mut().find(|undone| undone.path == edit.path) else {
+            whole.files.push(edit);
+            continue;
+        };
+        let now = facts.files.iter().find(|file| file.path == edit.path).map_or("", |file| &file.text);
+        let between = SettingsFile { path: edit.path.clone(), kind: edit.kind, text: undone.reversed().apply(now)? };
+        *undone = FileEdit::of(&between, &edit.apply(now)?).ok()?;
+    }
+    whole.files.retain(|edit| edit.before != edit.after);
+    (!whole.files.is_empty()).then_some(SettingsChange { args: change.args, ..whole })
 }
 
 /// Back over one change after the other to what a file was when its member last ran that version.

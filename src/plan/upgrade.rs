@@ -334,9 +334,10 @@ fn member_step(from: &Ingredients<'_>, member: &Surveyed<'_>, is_first: bool, st
         kept: layout::staged(&from.cluster.runtime, &runs, "etcd"),
     };
     let mut settings = settings::change(from.cluster, from.way, member, from.knowledge);
-    if let Some((_, version, _)) = bring_up::stopped(member) {
-        // What a run that was cut off has written already is taken back to bring the member up, and written once more here.
-        settings = settings::with_written_before(member, version, settings);
+    if let Some((_, version, _)) = bring_up::stopped(member)
+        && let Some(first) = bring_up::settings_for_start(from, member, version)
+    {
+        settings = settings::following(facts, &first, settings);
     }
     let operations = operations(from, facts, &runs, new_sha256, settings.as_ref());
     let mut before = all_well(from);

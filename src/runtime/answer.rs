@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use crate::host::{Host, HostError, Privilege, Script};
-use crate::units::Sha256;
+use crate::units::{Sha256, without_secrets};
 
 use super::error::{Refusal, RuntimeError};
 use super::scripts::Text;
@@ -135,10 +135,10 @@ impl Answer {
 }
 
 /// Text from a host as it may be shown: control characters and such that turn the direction of text are escaped, the
-/// length is bounded.
+/// length is bounded, secrets are hidden.
 pub(super) fn clean(text: &str) -> String {
     let mut out = String::with_capacity(text.len().min(SHOWN));
-    for c in text.chars() {
+    for c in without_secrets(text).chars() {
         if out.len() >= SHOWN {
             out.push('…');
             break;

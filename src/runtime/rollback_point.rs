@@ -31,6 +31,8 @@ pub struct CopyRequest {
     pub member_id: Option<MemberId>,
     /// Ids of all members of that cluster then: a point of one that was removed before goes back with no other.
     pub listed: BTreeSet<MemberId>,
+    /// Where its peers reach the member: there they would look for it again.
+    pub peer_urls: Vec<String>,
     /// RFC 3339 in UTC, for people.
     pub taken_at: String,
 }
@@ -69,6 +71,7 @@ impl CopyRequest {
             "cluster_id": self.cluster_id,
             "member_id": self.member_id,
             "listed": self.listed,
+            "peer_urls": self.peer_urls,
         })
         .to_string()
     }

@@ -7,7 +7,7 @@ use minijinja::{AutoEscape, Environment, UndefinedBehavior, context};
 use serde::{Deserialize, Serialize};
 
 use crate::spec::model::{Runtime, Systemd};
-use crate::units::{MemberName, Version};
+use crate::units::{MemberName, Version, absolute};
 
 use super::answer::clean;
 use super::error::RuntimeError;
@@ -73,12 +73,22 @@ pub struct UnitTemplate {
 impl CreateSpec {
     /// Where the member will live.
     pub fn site(&self) -> Result<Site, RuntimeError> {
+        let wal_from =
+            |base: &str| self.settings.get("wal-dir").filter(|dir| !dir.is_empty()).map(|dir| absolute(dir, base));
         match &self.runtime {
             Runtime::Systemd(systemd) => {
                 let binary = format!("{}/etcd", check_path("folder for binaries", &systemd.bin_dir)?);
-                Site::systemd(systemd, &binary, self.data_dir.as_deref().unwrap_or(SYSTEMD_DATA), None)
+                Site::systemd(
+                    systemd,
+                    &binary,
+                    self.data_dir.as_deref().unwrap_or(SYSTEMD_DATA),
+                    wal_from("/").as_deref(),
+                )
             }
-            Runtime::Process(process) => Site::process(process, &self.name, self.data_dir.as_deref(), None),
+            Runtime::Process(process) => {
+                let wal_dir = wal_from(&format!("{}/{}", process.dir, self.name));
+                Site::process(process, &self.name, self.data_dir.as_deref(), wal_dir.as_deref())
+            }
         }
     }
 

@@ -1,9 +1,10 @@
 //! Options in etcd's own config file: only keys and values of options that change are touched, so comments, order and
 //! quoting stay. What is written is read again: where it does not say exactly what it should, it is not given out.
 
-use crate::knowledge::{ConfigRuleKind, FlagKind, Knowledge, YamlType};
-use crate::observe::config_file::{Entry, Place, parse, parse_placed};
-use crate::settings::decide::{Fate, Setting};
+use crate::knowledge::Knowledge;
+use crate::observe::config_file::{Entry, Place, options, parse, parse_placed};
+use crate::settings::config_value::{self, is_of_wrong_type, section_and_leaf};
+use crate::settings::decide::{Fate, Setting, is_same};
 use crate::units::Version;
 
 /// JSON is YAML, and etcd reads it; other programs want it to stay JSON.
@@ -17,32 +18,78 @@ fn stays_json(before: &str, after: &str) -> Result<(), String> {
 /// Why a file is not edited.
 const NOT_PLAIN: &str = "it is written in a way that quorate does not edit (one `key: value` on a line of its own)";
 
-/// The options of a config file, in its order.
-pub fn settings(entries: &[Entry]) -> Vec<Setting> {
-    let later = |place: usize| entries[place + 1..].iter().any(|later| later.key == entries[place].key);
-    let of = |(place, entry): (usize, &Entry)| Setting {
-        name: entry.option(),
-        value: entry.value.clone(),
-        effective: !later(place),
-    };
-    entries.iter().enumerate().map(of).collect()
+/// The options of a config file as a version reads them, one for each entry.
+pub fn settings(entries: &[Entry], version: &Version, knowledge: &Knowledge) -> Vec<Setting> {
+    let all = options(entries, Some(version), knowledge).into_iter();
+    all.map(|set| Setting { name: set.name, value: set.value, effective: set.effective }).collect()
 }
 
-/// The file with one more option at its end.
-pub fn with_another(text: &str, name: &str, value: &str) -> Result<String, String> {
-    let before_text = text;
-    let before = parse(text).map_err(|error| error.to_string())?;
-    let line_end = if text.contains("\r\n") { "\r\n" } else { "\n" };
-    let gap = if text.is_empty() || text.ends_with('\n') { "" } else { line_end };
-    let text = format!("{text}{gap}{name}: {value}{line_end}");
-    let mut entries = parse(&text).map_err(|_| NOT_PLAIN.to_owned())?;
-    let last = entries.pop().filter(|last| last.option() == name && last.value == value);
-    let same = |one: &Entry, other: &Entry| one.key == other.key && one.value == other.value;
-    let is = last.is_some() && entries.len() == before.len() && entries.iter().zip(&before).all(|(a, b)| same(a, b));
-    if !is {
+/// What the form of the file adds to the fates of its options: a value is written as the version reads it, and a key without a value
+/// makes room for one that gets its name.
+pub fn fit_to_file(entries: &[Entry], fates: &mut [Fate], to: &Version, knowledge: &Knowledge) {
+    for (at, (entry, setting)) in entries.iter().zip(settings(entries, to, knowledge)).enumerate() {
+        let takes_its_name =
+            |fate: &Fate| matches!(fate, Fate::Becomes(new) if new.iter().any(|(name, _)| *name == setting.name));
+        if fates[at] != Fate::Stays {
+            continue;
+        }
+        if is_of_wrong_type(entry, to, knowledge) {
+            fates[at] = Fate::Becomes(vec![(setting.name, setting.value)]);
+        } else if entry.is_null() && fates.iter().any(takes_its_name) {
+            fates[at] = Fate::Becomes(Vec::new());
+        }
+    }
+}
+
+/// The file with one more option: behind its key where that stands there without a value, else in its section, or at the end.
+pub fn with_another(
+    text: &str,
+    (name, value): (&str, &str),
+    to: &Version,
+    knowledge: &Knowledge,
+) -> Result<String, String> {
+    let key = config_value::key(name, to, knowledge)?;
+    let mut before = parse(text).map_err(|error| error.to_string())?;
+    if let Some(empty) = before.iter().rposition(|entry| entry.key == key) {
+        let mut fates = vec![Fate::Stays; before.len()];
+        fates[empty] = Fate::Becomes(vec![(name.to_owned(), value.to_owned())]);
+        return edited(text, &fates, to, knowledge);
+    }
+    let (section, leaf) = section_and_leaf(key);
+    let line = format!("{leaf}: {}", config_value::written(name, value, to, knowledge)?);
+    let out = with_line(text, section, &line).ok_or(NOT_PLAIN)?;
+    let mut after = parse(&out).map_err(|_| NOT_PLAIN)?;
+    let is_it = |set: &Setting| set.effective && set.name == name && is_same(&set.value, value);
+    after.remove(settings(&after, to, knowledge).iter().position(is_it).ok_or(NOT_PLAIN)?);
+    // A section that was empty is no entry any more.
+    before.retain(|entry| entry.key != section);
+    if after != before {
         return Err(NOT_PLAIN.to_owned());
     }
-    stays_json(before_text, &text).map(|()| text)
+    stays_json(text, &out).map(|()| out)
+}
+
+/// A line at the head of a section, or at the end of the file. `None` where it cannot be told which is that section's head: of two
+/// with one name etcd would read the second alone.
+fn with_line(text: &str, section: &str, line: &str) -> Option<String> {
+    let end = if text.contains("\r\n") { "\r\n" } else { "\n" };
+    let whole = if text.is_empty() || text.ends_with('\n') { text.to_owned() } else { format!("{text}{end}") };
+    if section.is_empty() {
+        return Some(format!("{whole}{line}{end}"));
+    }
+    let lines: Vec<&str> = whole.split_inclusive('\n').collect();
+    let naming: Vec<usize> =
+        (0..lines.len()).filter(|&at| lines[at].contains(section) && !is_comment(lines[at])).collect();
+    match naming[..] {
+        [] if !section.contains('.') => Some(format!("{whole}{section}:{end}  {line}{end}")),
+        [head] if lines[head].starts_with(section) => {
+            let (above, below) = lines.split_at(head + 1);
+            let next = below.iter().find(|line| !is_comment(line)).filter(|line| line.starts_with(' '));
+            let indent = next.map_or(2, |line| line.len() - line.trim_start_matches(' ').len());
+            Some([&above.concat(), &" ".repeat(indent), line, end, &below.concat()].concat())
+        }
+        _ => None,
+    }
 }
 
 /// What some characters of the file become.
@@ -54,14 +101,16 @@ struct Change {
 
 /// The file after it.
 pub fn edited(text: &str, fates: &[Fate], to: &Version, knowledge: &Knowledge) -> Result<String, String> {
-    let placed = parse_placed(text).map_err(|error| error.to_string())?;
+    let (entries, places): (Vec<_>, Vec<_>) =
+        parse_placed(text).map_err(|error| error.to_string())?.into_iter().unzip();
+    let before = settings(&entries, to, knowledge);
     let mark = usize::from(text.starts_with('\u{feff}'));
     let characters: Vec<char> = text.chars().collect();
     let writer = Writer { characters: &characters, mark, to, knowledge };
     let mut changes = Vec::new();
-    for ((entry, place), fate) in placed.iter().zip(fates) {
+    for ((old, place), fate) in entries.iter().zip(&before).zip(&places).zip(fates) {
         if let Fate::Becomes(new) = fate {
-            writer.change(entry, place, new, &mut changes)?;
+            writer.change(old, place, new, &mut changes)?;
         }
     }
     changes.sort_by_key(|change| change.from);
@@ -76,7 +125,7 @@ pub fn edited(text: &str, fates: &[Fate], to: &Version, knowledge: &Knowledge) -
         at = change.to;
     }
     out.extend(&characters[at..]);
-    says_what_it_should(&out, &placed, fates)?;
+    says_what_it_should(&settings(&parse(&out).map_err(|_| NOT_PLAIN)?, to, knowledge), &before, fates)?;
     stays_json(text, &out)?;
     Ok(out)
 }
@@ -91,7 +140,7 @@ struct Writer<'a> {
 impl Writer<'_> {
     fn change(
         &self,
-        entry: &Entry,
+        (entry, setting): (&Entry, &Setting),
         place: &Place,
         new: &[(String, String)],
         changes: &mut Vec<Change>,
@@ -110,23 +159,24 @@ impl Writer<'_> {
         let plain = self.characters[begin..key.0].iter().all(|&c| c == ' ');
         let Some(((name, becomes), more)) = new.split_first() else {
             let rest = &self.characters[value.1.min(end)..end];
-            if !on_one_line || !plain || !rest_is_comment(rest) {
+            if !on_one_line || !plain || !is_comment(&String::from_iter(rest)) {
                 return Err(NOT_PLAIN.to_owned());
             }
             // With the end of the line, so that no empty one is left.
             changes.push(Change { from: begin, to: (end + 1).min(self.characters.len()), text: String::new() });
             return Ok(());
         };
-        let parent = parent(&entry.key);
+        let (parent, _) = section_and_leaf(&entry.key);
         let leaf = self.leaf(name, parent)?;
         // As JSON has it.
         let is_quoted = self.characters.get(key.0) == Some(&'"') && self.characters.get(key.1 - 1) == Some(&'"');
         changes.push(Change { from: key.0, to: key.1, text: if is_quoted { format!("\"{leaf}\"") } else { leaf } });
-        if *becomes != entry.value || is_of_wrong_type(entry, self.to, self.knowledge) {
+        if entry.is_null() || *becomes != setting.value || is_of_wrong_type(entry, self.to, self.knowledge) {
             if !on_one_line {
                 return Err(NOT_PLAIN.to_owned());
             }
-            changes.push(Change { from: value.0, to: value.1, text: self.written(name, becomes)? });
+            let gap = if value.0 == value.1 { " " } else { "" };
+            changes.push(Change { from: value.0, to: value.1, text: format!("{gap}{}", self.written(name, becomes)?) });
         }
         if more.is_empty() {
             return Ok(());
@@ -173,77 +223,31 @@ impl Writer<'_> {
 
     /// The last part of an option's key, where that stands below the same key as the one whose place it takes.
     fn leaf(&self, name: &str, below: &str) -> Result<String, String> {
-        let key = self.knowledge.flag(name).and_then(|flag| flag.config_key.as_deref()).unwrap_or(name);
-        if parent(key) != below {
+        let key = config_value::key(name, self.to, self.knowledge)?;
+        let (section, leaf) = section_and_leaf(key);
+        if section != below {
             return Err(format!("{key}, which takes its place, stands in another part of the file"));
         }
-        Ok(key.rsplit('.').next().unwrap_or(key).to_owned())
+        Ok(leaf.to_owned())
     }
 
-    /// A value of the type that the version reads.
     fn written(&self, name: &str, value: &str) -> Result<String, String> {
-        let plain = |c: char| c.is_ascii_alphanumeric() || "-_.,:/=@+".contains(c);
-        if !value.chars().all(plain) {
-            return Err(format!("the value of {name} holds characters that quorate does not write"));
-        }
-        let wanted = wanted_type(name, self.to, self.knowledge);
-        if wanted == Some(YamlType::List) {
-            let items: Vec<String> = value.split(',').map(|item| format!("\"{item}\"")).collect();
-            return Ok(format!("[{}]", items.join(", ")));
-        }
-        let bare = match wanted {
-            Some(YamlType::Int | YamlType::Bool) => true,
-            Some(YamlType::String | YamlType::List) => false,
-            None => matches!(
-                self.knowledge.flag(name).map(|flag| flag.kind),
-                Some(
-                    FlagKind::Bool
-                        | FlagKind::Int
-                        | FlagKind::Int64
-                        | FlagKind::Uint
-                        | FlagKind::Uint64
-                        | FlagKind::Duration
-                )
-            ),
-        };
-        Ok(if bare { value.to_owned() } else { format!("\"{value}\"") })
+        config_value::written(name, value, self.to, self.knowledge)
     }
 }
 
-/// The type that a version demands of an option's value, where it demands one: it ends at its start on another.
-fn wanted_type(key: &str, to: &Version, knowledge: &Knowledge) -> Option<YamlType> {
-    knowledge.config_rules(to).find_map(|rule| match &rule.rule {
-        ConfigRuleKind::ConfigKeyType { keys, yaml_type } if keys.iter().any(|known| known == key) => Some(*yaml_type),
-        _ => None,
-    })
+/// Or nothing at all.
+fn is_comment(text: &str) -> bool {
+    text.trim_start().chars().next().is_none_or(|first| first == '#')
 }
 
-/// Whether the value has to be written otherwise for a version, as in quotes.
-pub fn is_of_wrong_type(entry: &Entry, to: &Version, knowledge: &Knowledge) -> bool {
-    wanted_type(&entry.key, to, knowledge).is_some_and(|wanted| wanted.word() != entry.yaml_type)
-}
-
-fn parent(key: &str) -> &str {
-    key.rsplit_once('.').map_or("", |(parent, _)| parent)
-}
-
-fn rest_is_comment(rest: &[char]) -> bool {
-    let rest: String = rest.iter().collect();
-    let rest = rest.trim();
-    rest.is_empty() || rest.starts_with('#')
-}
-
-/// The same entries, with those that change in place of what they were.
-fn says_what_it_should(text: &str, placed: &[(Entry, Place)], fates: &[Fate]) -> Result<(), String> {
-    let wanted: Vec<(String, String)> = placed
-        .iter()
-        .zip(fates)
-        .flat_map(|((entry, _), fate)| match fate {
-            Fate::Becomes(new) => new.clone(),
-            Fate::Stays | Fate::Unfit(_) => vec![(entry.option(), entry.value.clone())],
-        })
-        .collect();
-    let entries = parse(text).map_err(|_| NOT_PLAIN.to_owned())?;
-    let is: Vec<(String, String)> = entries.into_iter().map(|entry| (entry.option(), entry.value)).collect();
-    if is == wanted { Ok(()) } else { Err(NOT_PLAIN.to_owned()) }
+/// The same options, with those that change in place of what they were.
+fn says_what_it_should(after: &[Setting], before: &[Setting], fates: &[Fate]) -> Result<(), String> {
+    let of = |(old, fate): (&Setting, &Fate)| match fate {
+        Fate::Becomes(new) => new.clone(),
+        Fate::Stays | Fate::Unfit(_) => vec![(old.name.clone(), old.value.clone())],
+    };
+    let wanted: Vec<(String, String)> = before.iter().zip(fates).flat_map(of).collect();
+    let agree = after.iter().zip(&wanted).all(|(is, (name, value))| is.name == *name && is_same(&is.value, value));
+    if agree && after.len() == wanted.len() { Ok(()) } else { Err(NOT_PLAIN.to_owned()) }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::knowledge::{ConfigRuleKind, Flag, FlagKind, FlagState, Knowledge, Replacement};
 use crate::observe::inventory::MemberFacts;
-use crate::units::Version;
+use crate::units::{GoDuration, Version, without_secrets};
 
 /// The option that switches features on and off by name.
 pub const FEATURE_GATES: &str = "feature-gates";
@@ -86,6 +86,9 @@ fn one(place: usize, setting: &Setting, question: &Question<'_>, gates: &mut Vec
     if (question.ignored_today)(&setting.name) {
         return Fate::Stays;
     }
+    if !setting.effective {
+        return Fate::Becomes(Vec::new());
+    }
     let kind = knowledge.flag(&setting.name).map(|flag| flag.kind);
     let value = plain(&setting.value, kind);
     if let Some(first) = comes_with {
@@ -96,7 +99,7 @@ fn one(place: usize, setting: &Setting, question: &Question<'_>, gates: &mut Vec
         return older.map_or_else(|| Fate::Unfit(why()), Fate::Becomes);
     }
     // An empty text is as good as none.
-    if !setting.effective || value.is_empty() {
+    if value.is_empty() {
         return Fate::Becomes(Vec::new());
     }
     match instead {
@@ -237,7 +240,7 @@ pub fn gates(value: &str) -> impl Iterator<Item = (&str, &str)> {
 /// the place of an option that somebody set.
 fn as_declared(name: &str, live: &str, declared: &str) -> String {
     if name != FEATURE_GATES {
-        return declared.to_owned();
+        return if is_same(live, declared) || live == without_secrets(declared) { live } else { declared }.to_owned();
     }
     let mut all: Vec<(&str, &str)> = gates(live).collect();
     if gates(declared).all(|gate| all.contains(&gate)) {
@@ -250,6 +253,11 @@ fn as_declared(name: &str, live: &str, declared: &str) -> String {
         }
     }
     all.iter().map(|(gate, value)| format!("{gate}={value}")).collect::<Vec<_>>().join(",")
+}
+
+/// Whether two values say the same: a span of time can be written in many ways.
+pub fn is_same(one: &str, other: &str) -> bool {
+    one == other || GoDuration::parse(one).is_some_and(|span| GoDuration::parse(other) == Some(span))
 }
 
 /// Whether an option is what the spec declares.

@@ -67,12 +67,16 @@ pub fn rewrite(
     let mut entries = work.config_file(runs);
     // First: what is added to the arguments would keep what is in the environment from becoming it.
     let environment = work.environment(runs, &args);
+    let in_file = |entries: &Option<Vec<_>>| Some(yaml::options(entries.as_ref()?, Some(to), knowledge));
     for (name, value) in wanted.set.iter().chain(&declared) {
         // What has taken the place of another option counts as well.
         let is_argument = command_line::settings(&args, false, knowledge).iter().any(|setting| setting.name == *name);
-        let is_entry = entries.iter().flatten().any(|entry| entry.option() == *name);
         let is_variable = environment.iter().any(|(set, _)| *set == variable(name));
-        if facts.option(name).is_none() && !is_argument && !is_entry && !is_variable {
+        let is_set = match in_file(&entries) {
+            Some(options) => options.iter().any(|set| set.effective && set.name == *name),
+            None => facts.option(name).is_some() || (facts.config_file.is_none() && (is_argument || is_variable)),
+        };
+        if !is_set {
             work.add(name, value, &mut args, &mut entries);
         }
     }
@@ -80,7 +84,7 @@ pub fn rewrite(
     if edits.is_empty() {
         return Rewrite { change: None, after: facts.clone(), unfit };
     }
-    let options = Sources { args: args.clone(), environment }.options(entries.as_deref(), knowledge);
+    let options = Sources { args: args.clone(), environment }.options(in_file(&entries), knowledge);
     let after = MemberFacts { options, args: args.clone(), files: texts, next_start: None, ..facts.clone() };
     let change = SettingsChange { files: edits.into_values().collect(), args_before: facts.args.clone(), args };
     Rewrite { change: Some(change), after, unfit }
@@ -192,9 +196,11 @@ impl Work<'_> {
     fn add(&mut self, name: &str, value: &str, args: &mut Vec<String>, entries: &mut Option<Vec<yaml::Entry>>) {
         let word = format!("--{name}={value}");
         let done = if let Some(place) = self.of_kind(SettingsKind::ConfigFile).first().copied() {
-            let text = config_file::with_another(&self.texts[place].text, name, value);
+            let text = config_file::with_another(&self.texts[place].text, (name, value), self.to, self.knowledge);
             text.and_then(|text| self.commit(place, text))
                 .map(|()| *entries = yaml::parse(&self.texts[place].text).ok())
+        } else if let Some(path) = &self.facts.config_file {
+            Err(format!("{path}, beside which no argument counts, is not read whole (it holds a secret?)"))
         } else if let [place] = self.of_kind(SettingsKind::Arguments)[..] {
             let text = &self.texts[place].text;
             let text = format!("{text}{}{word}\n", if text.is_empty() || text.ends_with('\n') { "" } else { "\n" });
@@ -377,7 +383,7 @@ impl Work<'_> {
     fn config_file(&mut self, runs: Option<&Version>) -> Option<Vec<yaml::Entry>> {
         let place = self.texts.iter().position(|file| file.kind == SettingsKind::ConfigFile)?;
         let before = yaml::parse(&self.texts[place].text).ok()?;
-        let settings = config_file::settings(&before);
+        let settings = config_file::settings(&before, self.to, self.knowledge);
         let (knowledge, declared) = (self.knowledge, self.declared);
         let question = Question {
             knowledge,
@@ -388,12 +394,7 @@ impl Work<'_> {
             elsewhere: &|_| None,
         };
         let mut fates = decide(&settings, &question);
-        for ((fate, entry), setting) in fates.iter_mut().zip(&before).zip(&settings) {
-            // The same value, written as the version reads it.
-            if *fate == Fate::Stays && config_file::is_of_wrong_type(entry, self.to, knowledge) {
-                *fate = Fate::Becomes(vec![(setting.name.clone(), setting.value.clone())]);
-            }
-        }
+        config_file::fit_to_file(&before, &mut fates, self.to, knowledge);
         let source = |at: usize| OptionSource::ConfigFile {
             key: before[at].key.clone(),
             yaml_type: before[at].yaml_type.to_owned(),

@@ -9,14 +9,18 @@
 
 mod command_line;
 mod config_file;
+mod config_value;
 mod decide;
 mod environment;
 mod from_variables;
 mod member;
 #[cfg(test)]
+mod real_tests;
+#[cfg(test)]
 mod tests;
 mod unit;
 mod unit_variables;
 
+pub use config_value::line_to_write;
 pub use decide::{FEATURE_GATES, gates, is_as_declared, live, older_form};
 pub use member::{Rewrite, Unfit, Wanted, rewrite};

@@ -347,6 +347,7 @@ fn point_facts(world: &World, member: &Member, point: &Point) -> RollbackPointFa
         cluster_id: Some(cluster_id(point.data.cluster)),
         member_id: None,
         listed: BTreeSet::new(),
+        peer_urls: Vec::new(),
         given_up: point.given_up.then(|| "a rollback".to_owned()),
         changed_since: false,
         files: 3,

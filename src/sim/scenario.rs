@@ -126,8 +126,11 @@ pub fn draw(seed: u64, weather: Weather, history: bool, work: Work) -> (Scenario
         }
     }
     let saves_plans = rng.percent(20);
-    // On the way down nothing is rewritten: what is to be there is written first.
-    let settings = if work == Work::Descent { String::new() } else { settings::draw(seed, &releases) };
+    let settings = if work == Work::Descent {
+        settings::draw_for_descent(seed, &releases)
+    } else {
+        settings::draw(seed, &releases)
+    };
     if work == Work::Descent || !settings.is_empty() {
         cluster.rollout.settings = SettingsPolicy::Rewrite;
     }

@@ -5,6 +5,7 @@ use crate::knowledge::{FlagKind, FlagState, Replacement, Rung};
 use crate::observe::inventory::OptionFact;
 use crate::observe::options::Sources;
 use crate::observe::settings::{KEPT_SETTINGS_FORMAT, KeptSettings, SettingsChange, SettingsFile, SettingsKind};
+use crate::settings::FEATURE_GATES;
 use crate::sim::controller::Sim;
 use crate::sim::effects::{Tried, done, skipped, tried};
 use crate::sim::rng::Rng;
@@ -86,6 +87,23 @@ pub fn draw(seed: u64, releases: &[Release]) -> String {
         }
     }
     text
+}
+
+/// An option that the last release knows, and the first one by an older name alone; often none.
+pub fn draw_for_descent(seed: u64, releases: &[Release]) -> String {
+    let mut rng = Rng::new(seed ^ SALT);
+    let [lowest, .., highest] = releases else { return String::new() };
+    let newer = KNOWLEDGE.flags().iter().filter(|flag| flag.versions.contains(&lowest.version)).filter_map(|flag| {
+        let (name, value) = match flag.replacement.as_ref()? {
+            Replacement::FeatureGate { gate } => (FEATURE_GATES, format!("{gate}=true")),
+            Replacement::Renamed { to } if flag.kind == FlagKind::Duration => (to.as_str(), "5s".to_owned()),
+            _ => return None,
+        };
+        let is_new = KNOWLEDGE.has_flag(name, &highest.version) && !KNOWLEDGE.has_flag(name, &lowest.version);
+        is_new.then(|| format!("--{name}={value}\n"))
+    });
+    let mut newer: Vec<String> = newer.collect();
+    if newer.is_empty() || !rng.percent(60) { String::new() } else { newer.swap_remove(rng.index(newer.len())) }
 }
 
 impl Sim {

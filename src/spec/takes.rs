@@ -1,5 +1,7 @@
 //! What an option of etcd takes as its value, as far as its flag parser would refuse anything else.
 
+use crate::units::GoDuration;
+
 /// An option of etcd, as `settings` may name it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OptionName {
@@ -20,8 +22,6 @@ pub enum Takes {
     Bool,
 }
 
-/// The units of Go's durations.
-const UNITS: [&str; 8] = ["ns", "us", "µs", "μs", "ms", "s", "m", "h"];
 /// What Go's `strconv.ParseBool` takes.
 const BOOLS: [&str; 12] = ["1", "t", "T", "TRUE", "true", "True", "0", "f", "F", "FALSE", "false", "False"];
 
@@ -32,9 +32,10 @@ impl Takes {
             Self::Text => return None,
             Self::Whole { below_zero: true } => (is_whole::<i64>(value), "a whole number, without a unit"),
             Self::Whole { below_zero: false } => (is_whole::<u64>(value), "a whole number from 0 on, without a unit"),
-            Self::Duration => {
-                (is_duration(value), "a span of time with its unit, such as \"500ms\", \"10s\" or \"1h30m\"")
-            }
+            Self::Duration => (
+                GoDuration::parse(value).is_some(),
+                "a span of time with its unit, such as \"500ms\", \"10s\" or \"1h30m\"",
+            ),
             Self::Bool => (BOOLS.contains(&value), "true or false"),
         };
         (!is_good).then_some(needed)
@@ -44,25 +45,6 @@ impl Takes {
 /// In decimal. Other forms that Go reads (`0x10`, `1_000`) are left to it.
 fn is_whole<T: std::str::FromStr>(value: &str) -> bool {
     value.parse::<T>().is_ok() || value.starts_with('0') || value.contains('_')
-}
-
-fn is_duration(value: &str) -> bool {
-    let mut rest = value.strip_prefix(['+', '-']).unwrap_or(value);
-    if rest == "0" {
-        return true;
-    }
-    let mut parts = 0;
-    while !rest.is_empty() {
-        let digits = rest.find(|c: char| !(c.is_ascii_digit() || c == '.')).unwrap_or(rest.len());
-        let (number, behind) = rest.split_at(digits);
-        let unit = behind.find(|c: char| c.is_ascii_digit() || c == '.').unwrap_or(behind.len());
-        if number.parse::<f64>().is_err() || !UNITS.contains(&&behind[..unit]) {
-            return false;
-        }
-        rest = &behind[unit..];
-        parts += 1;
-    }
-    parts > 0
 }
 
 #[cfg(test)]

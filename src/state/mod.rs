@@ -36,7 +36,7 @@ pub enum StateError {
         "{path}:{line}: {reason}\n  do: leave the file as it is for whoever looks into it; what is to be done next shows `quorate plan`"
     )]
     Journal { path: PathBuf, line: u64, reason: String },
-    #[error("{}: there is no run {id:?}\n  do: see which there are: quorate runs", dir.display())]
+    #[error("{}: there is no run {id:?}\n  do: see which there are: `quorate runs`", dir.display())]
     NoRun { id: String, dir: PathBuf },
     #[error(
         "{}: the state is in use: {}\n  do: wait until that has ended, or end it there (Ctrl-C brings it to a safe end); \

@@ -6,18 +6,24 @@
 //! knows nothing of etcd's rules: those are data in `modules/etcd`.
 
 mod advice;
+mod go_duration;
 mod ids;
 mod names;
+mod paths;
 mod rule;
+mod secrets;
 mod shell;
 mod sizes;
 mod version;
 
 pub use advice::Advised;
+pub use go_duration::GoDuration;
 pub use ids::{ClusterId, MemberId, RaftIndex, RaftTerm, Revision, Sha256};
 pub use names::{ClusterName, MemberName, NameError};
+pub use paths::{absolute, is_below};
 pub(crate) use rule::rules;
 pub use rule::{Rule, RuleKind, as_advice};
+pub use secrets::{HIDDEN, is_secret, without_secrets};
 pub use shell::{shell_word, shell_words};
 pub use sizes::{Age, AgeError, Bytes, Span, SpanError};
 pub use version::{Minor, Version, VersionError};

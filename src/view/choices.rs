@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 
+use super::again::Again;
 use super::json::JSON_FORMAT;
-use super::notes::Again;
 use super::page::{Page, Style, Tone, cell};
 use super::words::grouped;
 use crate::plan::rollback::{Choices, PointSet};

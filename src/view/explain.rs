@@ -164,6 +164,8 @@ fn write_flag(page: &mut Page, flag: &Flag) {
     row(page, "known to", &flag.versions.to_string());
     row(page, "variable", &flag.env);
     row(page, "file key", flag.config_key.as_deref().unwrap_or_default());
+    let without = flag.not_in_config.as_ref().map(|versions| format!("not read from a config file ({versions})"));
+    row(page, "file", &without.unwrap_or_default());
     row(page, "ignored", &flag.ignored.as_ref().map(ToString::to_string).unwrap_or_default());
     row(page, "deprecated", &flag.deprecated.as_ref().map(ToString::to_string).unwrap_or_default());
     let defaults: Vec<String> =

@@ -7,9 +7,9 @@ use serde_json::{Value, json};
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
+use super::again::Again;
 use super::json::JSON_FORMAT;
 use super::narrate::{Narrator, Pace, Utterance};
-use super::notes::Again;
 use super::page::{Page, Style, Tone, cell};
 use super::phrases::{effect, effect_name};
 use super::summary::{RunSummary, row, write_availability, write_kept, write_steps, write_summary};
@@ -67,7 +67,7 @@ impl RunRecord {
     pub(super) fn how_it_ended(&self) -> (Tone, String) {
         let (tone, how) = ended(&self.state);
         match &self.again {
-            Some(again) => (tone, how.replace("`quorate plan`", &again.as_command("plan").in_words())),
+            Some(again) => (tone, again.told_in(&how)),
             None => (tone, how),
         }
     }
@@ -216,8 +216,12 @@ pub fn runs_text(runs: &[RunRecord], style: Style) -> String {
         page.blank();
     }
     page.text(0, Tone::Strong, &format!("{}.", count(runs.len(), "run", "runs")));
-    if !runs.is_empty() {
-        page.text(0, Tone::Faint, "Step by step: quorate runs show ID");
+    if let Some(last) = runs.last() {
+        page.text(
+            0,
+            Tone::Faint,
+            &last.again.clone().unwrap_or_default().told_in("Step by step: `quorate runs show ID`"),
+        );
     }
     page.finish()
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::notes::Again;
+use super::again::Again;
 use super::page::Style;
 use super::phrases::{effect, title};
 use super::refusal::error_text;
@@ -94,9 +94,9 @@ impl LastWords {
             message.push_str(&format!("\n{member} {state}"));
         }
         let mut todo =
-            vec![format!("`{}`: it looks at what is there, brings up what is down, and goes on", self.again.command())];
+            vec![format!("{}: it looks at what is there, brings up what is down, and goes on", self.again.in_words())];
         if let Some(run) = &self.run {
-            todo.push(format!("`quorate runs show {run}` tells what was done until then"));
+            todo.push(self.again.told_in(&format!("`quorate runs show {run}` tells what was done until then")));
         }
         error_text(&message, &todo, style)
     }

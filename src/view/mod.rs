@@ -5,6 +5,7 @@
 //! ([`escape`]), once, where text is laid out ([`page`]). This room decides nothing about clusters, asks nobody, and
 //! never stops the work: when nobody can read any more (a closed pipe, a lost terminal), it falls silent.
 
+mod again;
 mod area;
 mod availability;
 mod backups;
@@ -57,6 +58,7 @@ mod strictness;
 #[cfg(test)]
 mod tests;
 
+pub use again::Again;
 pub use availability::Climbed;
 pub use backups::{BackupSummary, backups_text};
 pub use choices::{choices_json, choices_text, nothing_json, nothing_text};
@@ -80,7 +82,7 @@ pub use last_words::LastWords;
 pub use markdown::plan_markdown;
 pub use metrics::{Looked, drift_metrics, watch_metrics};
 pub use notes::{
-    Again, applying_text, backup_json, changed_file_text, diff_text, question_text, report_failed_text, report_json,
+    applying_text, backup_json, changed_file_text, diff_text, question_text, report_failed_text, report_json,
     report_text, saved_text, variable_text, version_json, version_text,
 };
 pub use notice::{Alert, alerts_json, change_json};

@@ -4,13 +4,13 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
+use super::again::Again;
 use super::backups::BackupSummary;
 use super::escape::{escape, escape_lines};
 use super::json::JSON_FORMAT;
 use super::page::{Page, Style, Tone, paint};
 use super::plan::last_line;
 use crate::plan::model::{PLAN_FORMAT, Plan};
-use crate::units::{Version, shell_words};
 
 /// Lines around a change that are shown with it.
 const CONTEXT_LINES: usize = 3;
@@ -34,108 +34,6 @@ pub fn saved_text(plan: &Plan, file: Option<&Path>, again: &Again, style: Style)
         None => {}
     }
     page.finish()
-}
-
-/// A command to be typed next.
-#[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
-pub struct Again {
-    pub words: Vec<String>,
-    /// Options to be given as they were, without their values: these are not shown, or not there a second time.
-    pub untold: Vec<String>,
-}
-
-impl Again {
-    /// As a shell takes it.
-    #[must_use]
-    pub fn command(&self) -> String {
-        shell_words(&self.words)
-    }
-
-    /// For the middle of a sentence.
-    #[must_use]
-    pub fn in_words(&self) -> String {
-        format!("`{}`{}", self.command(), self.rest())
-    }
-
-    /// Another command on the same spec: what is given to this one alone is left out.
-    #[must_use]
-    pub fn as_command(&self, name: &str) -> Self {
-        let (options, rest) = match self.words.iter().position(|word| !word.starts_with('-') && word != "quorate") {
-            Some(place) => (&self.words[..place], &self.words[place + 1..]),
-            None => (self.words.as_slice(), [].as_slice()),
-        };
-        let mut words = options.to_vec();
-        words.push(name.to_owned());
-        let mut rest = rest.iter();
-        while let Some(word) = rest.next() {
-            if word == "-var" {
-                words.extend([word.clone()].into_iter().chain(rest.next().cloned()));
-            } else if word.starts_with('-') && !word.starts_with("-until=") {
-                words.push(word.clone());
-            }
-        }
-        Self { words, untold: self.untold.clone() }
-    }
-
-    /// The same for a spec that declares another version: a variable that was given the one is given the other.
-    #[must_use]
-    pub fn declaring(mut self, declared: &Version, wanted: &Version) -> Self {
-        let (declared, wanted) = (format!("={declared}"), format!("={wanted}"));
-        let mut before = "";
-        for word in &mut self.words {
-            let is_value = before == "-var";
-            before = if word == "-var" { "-var" } else { "" };
-            if let Some(name) = word.strip_suffix(&declared).filter(|_| is_value) {
-                *word = format!("{name}{wanted}");
-            }
-        }
-        self
-    }
-
-    /// Advice that names the bare command, with the options that were given: without them the spec may say another thing.
-    #[must_use]
-    pub fn told_in(&self, advice: &str) -> String {
-        let named =
-            ["apply", "rollback", "restore"].into_iter().find(|name| self.words.iter().any(|word| word == name));
-        let (Some(name), true) = (named, self.words.len() > 2) else { return advice.to_owned() };
-        let mut told = String::new();
-        let mut rest = advice;
-        while let Some((before, after)) = rest.split_once(&format!("`quorate {name}")) {
-            let Some((argument, behind)) = after.split_once('`') else { break };
-            told.push_str(before);
-            // Of a restore the backup is named; anything else is another command.
-            if argument.is_empty() || (name == "restore" && argument.starts_with(' ') && !argument.contains(" -")) {
-                told.push_str(&self.in_words());
-            } else {
-                told.push_str(&format!("`quorate {name}{argument}`"));
-            }
-            rest = behind;
-        }
-        told.push_str(rest);
-        if name == "apply" { told.replace("`quorate rollback`", &self.as_command("rollback").in_words()) } else { told }
-    }
-
-    /// What is not among the words, in brackets.
-    #[must_use]
-    pub fn rest(&self) -> String {
-        match self.untold.as_slice() {
-            [] => String::new(),
-            options => format!(" (and {} as given: what may be secret is not repeated)", options.join(", ")),
-        }
-    }
-
-    fn write(&self, page: &mut Page) {
-        page.verbatim(2, Tone::Strong, &escape(&self.command()));
-        if !self.untold.is_empty() {
-            page.text(2, Tone::Faint, self.rest().trim());
-        }
-    }
-}
-
-impl Default for Again {
-    fn default() -> Self {
-        Self { words: vec!["quorate".to_owned(), "apply".to_owned()], untold: Vec::new() }
-    }
 }
 
 /// Before a saved plan is done.
@@ -246,45 +144,6 @@ pub fn version_json() -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn another_command_is_given_what_both_take() {
-        let words = |text: &str| text.split(' ').map(str::to_owned).collect();
-        for (apply, rollback) in [
-            (
-                "quorate -chdir=prod apply -var a=1 -cluster=main -until=3.4",
-                "quorate -chdir=prod rollback -var a=1 -cluster=main",
-            ),
-            ("quorate apply plan.json -var-file=f", "quorate rollback -var-file=f"),
-            ("quorate apply", "quorate rollback"),
-        ] {
-            let again = Again { words: words(apply), untold: Vec::new() };
-            assert_eq!(again.as_command("rollback").command(), rollback);
-        }
-    }
-
-    #[test]
-    fn a_variable_declares_another_version() {
-        let words = ["quorate", "restore", "-var", "release=3.2.32", "-var", "x=13.2.32", "=3.2.32"].map(str::to_owned);
-        let again = Again { words: words.to_vec(), untold: Vec::new() };
-        let declaring = again.declaring(&"3.2.32".parse().unwrap(), &"3.1.20".parse().unwrap());
-        assert_eq!(declaring.command(), "quorate restore -var release=3.1.20 -var x=13.2.32 =3.2.32");
-    }
-
-    #[test]
-    fn advice_names_the_command_with_the_options_that_were_given() {
-        let words = ["quorate", "apply", "-var", "release=3.2.32"].map(str::to_owned).to_vec();
-        let again = Again { words, untold: vec!["-var token".to_owned()] };
-        assert_eq!(
-            again.told_in("then `quorate apply` again; `quorate plan` shows what is left"),
-            "then `quorate apply -var release=3.2.32` (and -var token as given: what may be secret is not repeated) again; \
-             `quorate plan` shows what is left"
-        );
-        let words = ["quorate", "restore", "b1", "-var", "x=y"].map(str::to_owned).to_vec();
-        let again = Again { words, untold: Vec::new() };
-        assert_eq!(again.told_in("`quorate restore b1` again, and `"), "`quorate restore b1 -var x=y` again, and `");
-        assert_eq!(Again::default().told_in("then `quorate apply` again"), "then `quorate apply` again");
-    }
 
     #[test]
     fn a_diff_shows_what_changes_and_no_escape_codes() {

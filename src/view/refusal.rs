@@ -98,7 +98,7 @@ pub fn stale_text(differences: &[String], anew: &str, style: Style) -> String {
     }
     page.blank();
     let last = format!(
-        "{} since the plan was made. Nothing was changed. Make a new one: quorate {anew} -out=FILE",
+        "{} since the plan was made. Nothing was changed. Make a new one: {anew}",
         count(differences.len(), "difference", "differences")
     );
     page.text(0, Tone::Strong, &last);

@@ -15,11 +15,11 @@ use minijinja::syntax::SyntaxConfig;
 use minijinja::{AutoEscape, Environment, UndefinedBehavior};
 use serde_json::{Value, json};
 
+use super::again::Again;
 use super::backups::BackupSummary;
 use super::escape::{escape, escape_json, escape_lines};
 use super::history::{RunRecord, summary};
 use super::narrate::{Narrator, Pace, Utterance};
-use super::notes::Again;
 use super::page::Tone;
 use super::phrases::verb;
 use super::plan::{
@@ -114,7 +114,7 @@ fn context(of: &ReportOf<'_>) -> Value {
         "facts": run_facts(record),
         "rungs_before": of.rungs_before.iter().map(rung_before).collect::<Vec<_>>(),
         "outcome": outcome_of(record, summary.as_ref()),
-        "next": next(of, summary.as_ref()).iter().map(|advice| parts(advice)).collect::<Vec<_>>(),
+        "next": next(of, summary.as_ref()).iter().map(|advice| parts(&of.again.clone().unwrap_or_default().told_in(advice))).collect::<Vec<_>>(),
         "failures": summary.as_ref().map(failures).unwrap_or_default(),
         "timeline": timeline::timeline(of.plan, of.lines, record.took_ms.unwrap_or_default()),
         "availability": summary.as_ref().map(|summary| availability::availability(summary, record.took_ms.unwrap_or_default())),
@@ -122,7 +122,7 @@ fn context(of: &ReportOf<'_>) -> Value {
         "versions": of.plan.map(|plan| versions::versions(plan, of.lines)).unwrap_or_default(),
         "backups": summary.as_ref().map(|summary| backups(of, summary)).unwrap_or_default(),
         "points": summary.as_ref().map(points).unwrap_or_default(),
-        "points_use": summary.as_ref().map(|summary| use_of_points(summary.kind)),
+        "points_use": summary.as_ref().map(|summary| parts(&use_of_points(summary))),
         "go_back": of.again.clone().unwrap_or_else(|| bare(record)).as_command("rollback").command(),
         "points_put_back": summary.as_ref().is_some_and(|summary| summary.kind != Kind::Downgrade),
         "unexpected": of.unexpected,
@@ -172,7 +172,7 @@ fn outcome_of(record: &RunRecord, summary: Option<&RunSummary>) -> Value {
             (tone, format!("{}.", sentence(&how)))
         }
     };
-    json!({ "tone": class(tone), "text": text })
+    json!({ "tone": class(tone), "text": parts(&text) })
 }
 
 /// What a person does now; nothing after a success.

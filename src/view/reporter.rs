@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use serde_json::json;
 use time::OffsetDateTime;
 
+use super::again::Again;
 use super::availability::{Climbed, Expected, answers_sentence};
 use super::escape::escape;
 use super::history::{RunState, ended};
@@ -14,7 +15,6 @@ use super::json::{JSON_FORMAT, json_line};
 use super::live::Live;
 use super::members::Members;
 use super::narrate::{Narrator, Pace, Place, Utterance};
-use super::notes::Again;
 use super::output::Output;
 use super::page::{Style, paint};
 use super::summary::{RunSummary, summary_text};

@@ -5,8 +5,8 @@ use std::time::Duration;
 use serde::Serialize;
 use serde_json::{Value, json};
 
+use super::again::Again;
 use super::availability::{answers_sentence, stall_sentence};
-use super::notes::Again;
 use super::page::{Page, Style, Tone, cell};
 use super::phrases::{effect, effect_name, title};
 use super::words::{checks, count, grouped, lasting, milliseconds};
@@ -376,9 +376,7 @@ fn write_ending(page: &mut Page, summary: &RunSummary) {
                     row(
                         page,
                         "spec",
-                        &format!(
-                            "declares {declared} still: declare version = \"{to}\", or `quorate apply` goes up again"
-                        ),
+                        &format!("declares {declared} still: declare version = \"{to}\", or {} goes up again", apply()),
                     );
                 }
                 Some(declared) => row(page, "go on", &format!("run {}: {declared} is declared", apply())),
@@ -489,13 +487,13 @@ pub(super) fn write_kept(page: &mut Page, summary: &RunSummary) {
         } else {
             ""
         };
-        row(page, "", &format!("{number}{others}. {}", use_of_points(summary.kind)));
+        row(page, "", &format!("{number}{others}. {}", use_of_points(summary)));
     }
 }
 
 /// What rollback points are good for.
-pub(super) fn use_of_points(kind: Kind) -> &'static str {
-    match kind {
+pub(super) fn use_of_points(summary: &RunSummary) -> String {
+    summary.again.told_in(match summary.kind {
         Kind::Downgrade => {
             "The way back up is an upgrade, which loses nothing: these are kept for the worst case. Never put one back \
              alone"
@@ -504,7 +502,7 @@ pub(super) fn use_of_points(kind: Kind) -> &'static str {
             "`quorate rollback` says whether they are needed. They are of different moments: put back only all together, never one \
              alone and never by starting all at once"
         }
-    }
+    })
 }
 
 pub(super) fn not_read(member: &MemberName, why: &str) -> String {

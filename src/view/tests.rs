@@ -125,7 +125,7 @@ fn a_stale_plan_lists_the_differences() {
         "m2: runs 3.2.32, the plan was made for 3.1.20".to_owned(),
         "the member list has m4 (a1b20004) as well".to_owned(),
     ];
-    assert_snapshot!(at_all_widths(|style| stale_text(&differences, "plan", style)));
+    assert_snapshot!(at_all_widths(|style| stale_text(&differences, "`quorate plan -out=FILE`", style)));
 }
 
 #[test]

@@ -97,6 +97,9 @@ assert_eq "$(on_host h2 systemctl show -p ActiveState --value slow.service)" act
 
 say "a unit that somebody changes"
 run_expect 0 quorate drift -var release=3.2.32
+# Of a first drop-in systemd knows nothing before it is reloaded.
+on_host h3 'mkdir /etc/systemd/system/etcd.service.d && printf "[Service]\nUser=nosuch\n" >/etc/systemd/system/etcd.service.d/x.conf'
 on_host h1 "sed -i s/LimitNOFILE=.*/LimitNOFILE=1024/ /etc/systemd/system/etcd.service && systemctl daemon-reload"
 run_expect 2 quorate drift -var release=3.2.32
 assert_contains "$(squeezed "$OUT")" "h1 on 10.77.0.11: unit-unchanged (warning)"
+assert_contains "$(squeezed "$OUT")" "h3 on 10.77.0.13: unit-reloaded"

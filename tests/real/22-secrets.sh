@@ -104,6 +104,18 @@ said undeclared_plan 0 quorate plan "-out=$WORK/said/undeclared" -var release=3.
 said undeclared_json 0 quorate plan -json -var release=3.2.32 -var "pw=$PLAIN"
 said undeclared_apply 0 quorate apply "$WORK/said/undeclared" -var release=3.2.32 -var "pw=$PLAIN"
 assert_contains "$(squeezed "$(cat "$WORK/said/undeclared_apply")")" "-var pw as given"
+
+say "secrets in the environment of a member, which etcd writes into its log"
+run_expect 0 quorate rollback -auto-approve -var release=3.1.20 -var "pw=$PLAIN"
+end_by_hand m1
+printf '%s\n' "ETCD_ROOT_PASSWORD=$TOKEN" "ETCD_DISCOVERY_PROXY=http://me:$VALUE@proxy" >>"$SPEC/members/m1/env"
+said with_secrets 0 quorate apply -auto-approve -var release=3.1.20 -var "pw=$PLAIN"
+grep -qaF -f "$WORK/secrets" "/proc/$(pid_of m1)/environ" || fail "m1 did not get its variables"
+end_by_hand m1
+echo --listen-peer-urls=http://192.0.2.1:1 >>"$SPEC/members/m1/args"
+said failed_start 1 quorate apply -auto-approve -var release=3.1.20 -var "pw=$PLAIN"
+grep -qF 'ETCD_ROOT_PASSWORD=(hidden)' "$(journal)" || fail "the journal does not hold that line of the log"
+rm "$SPEC"/members/m1/{env,log}
 touch "$WORK/enough"
 
 processes_watched "$WORK/said/processes"

@@ -62,8 +62,8 @@ restore 3.1.20
 as_of_backup "$v3" "$v2"
 "$TESTS/cluster/stop" "$SPEC"
 
-say "3.5.33, all members are gone; the quorum is lost, one is left"
-use_process_spec fresh35
+say "3.5.33 with a folder for the WAL, all members are gone; the quorum is lost, one is left"
+use_process_spec fresh35 'settings = { wal-dir = "wal" }'
 apply 3.5.33
 put_data_v3
 v3=$(own_v3 m1)

@@ -40,7 +40,7 @@ an_upgrade_has_its_report() {
   run_expect 0 quorate report -var release=3.2.32 -out "$WORK/again.html"
   cmp "$REPORT" "$WORK/again.html" || fail "the report that is written later is another one"
   # Also where the variables that its run was given are not given again.
-  run_expect 0 quorate report -out "$WORK/again.html"
+  run_expect 0 quorate report -var soak=7s -out "$WORK/again.html"
   cmp "$REPORT" "$WORK/again.html" || fail "the report that is written without the run's variables is another one"
   quorate report -out=- >"$WORK/again.html" || fail "the report is not written to standard output"
   cmp "$REPORT" "$WORK/again.html" || fail "the report on standard output is another one"

@@ -12,32 +12,37 @@ flag "discovery" {
 }
 
 flag "discovery-cacert" {
-  type    = "string"
-  in      = "3.6+"
-  default = ""
+  type       = "string"
+  in         = "3.6+"
+  config_key = "discovery-config.client.secure.cacert"
+  default    = ""
 }
 
 flag "discovery-cert" {
-  type    = "string"
-  in      = "3.6+"
-  default = ""
+  type       = "string"
+  in         = "3.6+"
+  config_key = "discovery-config.client.secure.cert"
+  default    = ""
 }
 
 flag "discovery-dial-timeout" {
-  type    = "duration"
-  in      = "3.6+"
-  default = "2s"
+  type       = "duration"
+  in         = "3.6+"
+  config_key = "discovery-config.client.dial-timeout"
+  default    = "2s"
 }
 
 flag "discovery-endpoints" {
-  type    = "value"
-  in      = "3.6+"
-  default = ""
+  type       = "value"
+  in         = "3.6+"
+  config_key = "discovery-config.client.endpoints"
+  default    = ""
 }
 
 flag "discovery-fallback" {
-  type = "value"
-  in   = "all"
+  type          = "value"
+  in            = "all"
+  not_in_config = "3.6+"
   defaults = {
     "2.0..3.5" = "proxy"
     "3.6+"     = "exit"
@@ -46,39 +51,45 @@ flag "discovery-fallback" {
 }
 
 flag "discovery-insecure-skip-tls-verify" {
-  type    = "bool"
-  in      = "3.6+"
-  default = "false"
+  type       = "bool"
+  in         = "3.6+"
+  config_key = "discovery-config.client.secure.insecure-skip-tls-verify"
+  default    = "false"
 }
 
 flag "discovery-insecure-transport" {
-  type    = "bool"
-  in      = "3.6+"
-  default = "true"
+  type       = "bool"
+  in         = "3.6+"
+  config_key = "discovery-config.client.secure.insecure-transport"
+  default    = "true"
 }
 
 flag "discovery-keepalive-time" {
-  type    = "duration"
-  in      = "3.6+"
-  default = "2s"
+  type       = "duration"
+  in         = "3.6+"
+  config_key = "discovery-config.client.keepalive-time"
+  default    = "2s"
 }
 
 flag "discovery-keepalive-timeout" {
-  type    = "duration"
-  in      = "3.6+"
-  default = "6s"
+  type       = "duration"
+  in         = "3.6+"
+  config_key = "discovery-config.client.keepalive-timeout"
+  default    = "6s"
 }
 
 flag "discovery-key" {
-  type    = "string"
-  in      = "3.6+"
-  default = ""
+  type       = "string"
+  in         = "3.6+"
+  config_key = "discovery-config.client.secure.key"
+  default    = ""
 }
 
 flag "discovery-password" {
-  type    = "string"
-  in      = "3.6+"
-  default = ""
+  type       = "string"
+  in         = "3.6+"
+  config_key = "discovery-config.client.auth.password"
+  default    = ""
 }
 
 flag "discovery-proxy" {
@@ -91,9 +102,10 @@ flag "discovery-proxy" {
 }
 
 flag "discovery-request-timeout" {
-  type    = "duration"
-  in      = "3.6+"
-  default = "5s"
+  type       = "duration"
+  in         = "3.6+"
+  config_key = "discovery-config.client.request-timeout"
+  default    = "5s"
 }
 
 flag "discovery-srv" {
@@ -109,13 +121,15 @@ flag "discovery-srv-name" {
 }
 
 flag "discovery-token" {
-  type    = "string"
-  in      = "3.6+"
-  default = ""
+  type       = "string"
+  in         = "3.6+"
+  config_key = "discovery-config.token"
+  default    = ""
 }
 
 flag "discovery-user" {
-  type    = "string"
-  in      = "3.6+"
-  default = ""
+  type       = "string"
+  in         = "3.6+"
+  config_key = "discovery-config.client.auth.username"
+  default    = ""
 }

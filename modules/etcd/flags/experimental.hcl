@@ -159,11 +159,12 @@ flag "experimental-memory-mlock" {
 }
 
 flag "experimental-peer-skip-client-san-verification" {
-  type       = "bool"
-  in         = "3.2.28..3.2, 3.3.16..3.6"
-  deprecated = "3.6"
-  default    = "false"
-  renamed_to = "peer-skip-client-san-verification"
+  type          = "bool"
+  in            = "3.2.28..3.2, 3.3.16..3.6"
+  not_in_config = "3.2..3.5"
+  deprecated    = "3.6"
+  default       = "false"
+  renamed_to    = "peer-skip-client-san-verification"
 }
 
 flag "experimental-snapshot-catchup-entries" {

@@ -45,9 +45,10 @@ flag "enable-distributed-tracing" {
 }
 
 flag "enable-pprof" {
-  type    = "bool"
-  in      = "2.3+"
-  default = "false"
+  type          = "bool"
+  in            = "2.3+"
+  not_in_config = "3.0..3.2.5"
+  default       = "false"
 }
 
 flag "listen-metrics-urls" {
@@ -69,12 +70,13 @@ flag "log-level" {
 }
 
 flag "log-output" {
-  type       = "value"
-  in         = "3.1..3.4"
-  deprecated = "3.4"
-  default    = "default"
-  renamed_to = "log-outputs"
-  advice     = "In a config file log-outputs is a list. With logger=zap, write stderr or stdout rather than default."
+  type          = "value"
+  in            = "3.1..3.4"
+  not_in_config = "3.1..3.2"
+  deprecated    = "3.4"
+  default       = "default"
+  renamed_to    = "log-outputs"
+  advice        = "In a config file log-outputs is a list. With logger=zap, write stderr or stdout rather than default."
 }
 
 flag "log-outputs" {
@@ -116,9 +118,10 @@ flag "metrics" {
 }
 
 flag "version" {
-  type    = "bool"
-  in      = "all"
-  default = "false"
+  type          = "bool"
+  in            = "all"
+  not_in_config = "all"
+  default       = "false"
 }
 
 flag "warning-apply-duration" {

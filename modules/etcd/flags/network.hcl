@@ -120,25 +120,31 @@ flag "max-txn-ops" {
 }
 
 flag "raft-read-timeout" {
-  type    = "duration"
-  in      = "3.5+"
-  default = "5s"
+  type          = "duration"
+  in            = "3.5+"
+  not_in_config = "all"
+  default       = "5s"
 }
 
 flag "raft-write-timeout" {
-  type    = "duration"
-  in      = "3.5+"
-  default = "5s"
+  type          = "duration"
+  in            = "3.5+"
+  not_in_config = "all"
+  default       = "5s"
 }
 
 flag "socket-reuse-address" {
-  type    = "bool"
-  in      = "3.5+"
-  default = "false"
+  type          = "bool"
+  in            = "3.5+"
+  config_key    = "socket-options.reuse-address"
+  not_in_config = "3.5.0..3.5.9"
+  default       = "false"
 }
 
 flag "socket-reuse-port" {
-  type    = "bool"
-  in      = "3.5+"
-  default = "false"
+  type          = "bool"
+  in            = "3.5+"
+  config_key    = "socket-options.reuse-port"
+  not_in_config = "3.5.0..3.5.9"
+  default       = "false"
 }

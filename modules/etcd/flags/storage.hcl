@@ -9,9 +9,10 @@ flag "auto-compaction-mode" {
 }
 
 flag "auto-compaction-retention" {
-  type    = "string"
-  in      = "3.0+"
-  default = "0"
+  type          = "string"
+  in            = "3.0+"
+  not_in_config = "3.0"
+  default       = "0"
 }
 
 flag "backend-batch-interval" {

@@ -37,10 +37,11 @@ flag "cipher-suites" {
 }
 
 flag "client-cert-allowed-hostname" {
-  type       = "value"
-  in         = "3.4+"
-  default    = ""
-  config_key = "client-transport-security.allowed-hostname"
+  type          = "value"
+  in            = "3.4+"
+  not_in_config = "3.4..3.5.13"
+  default       = ""
+  config_key    = "client-transport-security.allowed-hostname"
 }
 
 flag "client-cert-auth" {
@@ -58,9 +59,10 @@ flag "client-cert-file" {
 }
 
 flag "client-crl-file" {
-  type    = "string"
-  in      = "3.3+"
-  default = ""
+  type          = "string"
+  in            = "3.3+"
+  not_in_config = "all"
+  default       = ""
 }
 
 flag "client-key-file" {
@@ -99,17 +101,19 @@ flag "peer-ca-file" {
 }
 
 flag "peer-cert-allowed-cn" {
-  type       = "value"
-  in         = "3.3+"
-  default    = ""
-  config_key = "peer-transport-security.allowed-cn"
+  type          = "value"
+  in            = "3.3+"
+  not_in_config = "3.3..3.5.13"
+  default       = ""
+  config_key    = "peer-transport-security.allowed-cn"
 }
 
 flag "peer-cert-allowed-hostname" {
-  type       = "value"
-  in         = "3.4+"
-  default    = ""
-  config_key = "peer-transport-security.allowed-hostname"
+  type          = "value"
+  in            = "3.4+"
+  not_in_config = "3.4..3.5.13"
+  default       = ""
+  config_key    = "peer-transport-security.allowed-hostname"
 }
 
 flag "peer-cert-file" {
@@ -141,9 +145,10 @@ flag "peer-client-key-file" {
 }
 
 flag "peer-crl-file" {
-  type    = "string"
-  in      = "3.3+"
-  default = ""
+  type          = "string"
+  in            = "3.3+"
+  not_in_config = "all"
+  default       = ""
 }
 
 flag "peer-key-file" {
@@ -168,9 +173,10 @@ flag "peer-trusted-ca-file" {
 }
 
 flag "self-signed-cert-validity" {
-  type    = "uint"
-  in      = "3.5+"
-  default = "1"
+  type          = "uint"
+  in            = "3.5+"
+  not_in_config = "3.5.0"
+  default       = "1"
 }
 
 flag "tls-max-version" {

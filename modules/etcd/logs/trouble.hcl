@@ -179,10 +179,11 @@ log "certificate-refused" {
   sources = ["code v3.2.32:pkg/transport/listener_tls.go"]
 }
 
+# Not the alarm alone: a member that starts tells again of those in its log that were disarmed long ago.
 log "no-space" {
   in      = "3.0+"
   class   = "trouble"
-  regex   = "NOSPACE|database space exceeded|no space left on device"
+  regex   = "/health.*NOSPACE|database space exceeded|no space left on device"
   cause   = "no-alarms"
   what    = "The quota of the database or the disk is used up."
   sources = ["code v3.0.17:etcdserver/quota.go"]

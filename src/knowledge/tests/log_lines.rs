@@ -211,3 +211,15 @@ fn lines_of_any_kind_are_survived() {
         LogVerdict::Unexpected(LogLevel::Warning)
     ));
 }
+
+#[test]
+fn an_alarm_that_a_start_replays_names_no_cause() {
+    let knowledge = knowledge();
+    let is_trouble = |text: &str| {
+        let line = format!("2026-12-25 03:52:35.199174 {text}");
+        matches!(knowledge.classify_log_line(&version("3.4.23"), &line), LogVerdict::Trouble(_))
+    };
+    assert!(!is_trouble("W | etcdserver: alarm NOSPACE raised by peer 54aa21cb50ba0a59"));
+    assert!(!is_trouble("I | etcdserver: alarm disarmed action:DEACTIVATE memberID:6100725802343205465 alarm:NOSPACE"));
+    assert!(is_trouble("W | etcdserver/api/etcdhttp: /health error due to memberID:6100725802343205465 alarm:NOSPACE"));
+}

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::{Device, Room};
-use crate::units::{Bytes, ClusterId, MemberId, MemberName, Minor, RaftIndex, Version};
+use crate::units::{Bytes, ClusterId, MemberId, MemberName, Minor, RaftIndex, Version, is_below};
 
 /// In the place of a file system's name where its room could not be seen.
 pub const UNKNOWN_FILE_SYSTEM: &str = "unknown";
@@ -89,8 +89,7 @@ pub struct DataDirFacts {
 impl DataDirFacts {
     /// The WAL directory, where it is not part of the data directory.
     pub fn outer_wal_dir(&self) -> Option<&String> {
-        let inside = |wal: &str| wal.strip_prefix(self.path.as_str()).is_some_and(|rest| rest.starts_with('/'));
-        self.wal_dir.as_ref().filter(|wal| !inside(wal))
+        self.wal_dir.as_ref().filter(|wal| !is_below(wal, &self.path))
     }
 }
 
@@ -115,6 +114,9 @@ pub struct RollbackPointFacts {
     /// Ids of all members of the cluster when it was taken. Empty where that is not known.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub listed: BTreeSet<MemberId>,
+    /// Where its peers reached the member then. Empty where that is not known.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub peer_urls: Vec<String>,
     /// The run that went back to before it was taken: what it is of is no part of the cluster's history any more.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub given_up: Option<String>,

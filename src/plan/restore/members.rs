@@ -9,7 +9,7 @@ use crate::plan::restore::RestoreInput;
 use crate::plan::survey::{Standing, Survey, Surveyed};
 use crate::plan::{Input, create, layout};
 use crate::spec::model::{Cluster, Runtime};
-use crate::units::MemberName;
+use crate::units::{MemberName, is_below};
 
 /// Members that are not there at all, as a creation would make them.
 pub(super) fn to_make(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Findings) -> Vec<CreateAction> {
@@ -81,21 +81,21 @@ pub(super) fn members(
                 None,
             );
         }
-        if let Some(facts) = facts {
-            wal_in_an_odd_place(member, facts, findings);
-        }
         if let Standing::HostUnknown { .. } = member.standing {
             // Where its data is cannot be told: nothing is held against that.
             continue;
         }
-        let made = create::data_home(cluster, name);
-        let data_dir = facts.map(|facts| facts.data_dir.path.clone()).or(made);
-        let Some(data_dir) = data_dir else { continue };
+        let seen = facts.map(|facts| (facts.data_dir.path.clone(), facts.data_dir.wal_dir.clone()));
+        let made = || create::site(cluster, name).map(|site| (site.data_dir, site.wal_dir));
+        let Some((data_dir, mut wal_dir)) = seen.or_else(made) else { continue };
+        if let Some(inner) = wal_dir.take_if(|wal| is_below(wal, &data_dir)) {
+            wal_in_an_odd_place(member, (&data_dir, &inner), findings);
+        }
         members.insert(
             name.clone(),
             RestoreMember {
                 data_dir,
-                wal_dir: facts.and_then(|facts| facts.data_dir.outer_wal_dir().cloned()),
+                wal_dir,
                 peer_urls: peer_urls(cluster, survey, member),
                 user: match &cluster.runtime {
                     Runtime::Systemd(systemd) if facts.is_none() => Some(systemd.user.clone()),
@@ -170,19 +170,22 @@ pub(super) fn binaries(
 }
 
 /// Restored data has its WAL where etcd has it by itself, or it is laid beside a WAL directory elsewhere.
-fn wal_in_an_odd_place(member: &Surveyed<'_>, facts: &MemberFacts, findings: &mut Findings) {
-    let data = &facts.data_dir;
-    let usual = format!("{}/member/wal", data.path.trim_end_matches('/'));
-    let Some(wal) = data.wal_dir.as_ref().filter(|wal| data.outer_wal_dir().is_none() && **wal != usual) else {
+fn wal_in_an_odd_place(member: &Surveyed<'_>, (data, wal): (&str, &str), findings: &mut Findings) {
+    let usual = format!("{}/member/wal", data.trim_end_matches('/'));
+    if wal == usual {
         return;
+    }
+    let fix = match member.facts() {
+        Some(_) => "stop the member, move its WAL, set wal-dir, start it; then restore",
+        None => "declare another wal-dir in `settings`, or none",
     };
     findings.refuse(
         "wal-dir",
         Some(member.view),
         Words {
-            seen: format!("its WAL is in {wal}, within its data directory {}", data.path),
+            seen: format!("its WAL is in {wal}, within its data directory {data}"),
             must: format!("the WAL of a member that is restored is in {usual}, or outside of the data directory"),
-            fix: "stop the member, move its WAL, set wal-dir, start it; then restore".to_owned(),
+            fix: fix.to_owned(),
         },
         None,
     );

@@ -20,7 +20,7 @@ use crate::plan::replacing::Notes;
 use crate::plan::survey::{Standing, Survey};
 use crate::plan::target::{Direction, Way};
 use crate::plan::upgrade::release_size;
-use crate::plan::{Input, basis, estimate, health, hosts, replacing, room, start, target};
+use crate::plan::{Input, anew, basis, estimate, health, hosts, replacing, room, start, target};
 use crate::runtime::room_for_restore;
 use crate::units::{Bytes, Version};
 
@@ -60,6 +60,7 @@ pub fn plan(from: &RestoreInput<'_>) -> Result<Plan, Vec<Refusal>> {
     let means = means(from, &mut findings);
     let pins = pins(input, &survey, &mut findings);
     hosts_ready(input, &survey, &mut findings);
+    survey.members.iter().for_each(|member| anew::forced(member, &mut findings));
     members::one_cluster_stays(input, &survey, &mut findings);
     let to_make = members::to_make(input, &survey, &mut findings);
     start::ports_free(input.cluster, &survey, &mut findings);
@@ -278,7 +279,7 @@ fn assemble(
             ],
             advisories: Vec::new(),
         }],
-        given: Vec::new(),
+        given: Default::default(),
         later: Vec::new(),
         checks,
         warnings: findings.warnings,

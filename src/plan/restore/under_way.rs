@@ -10,8 +10,8 @@ use crate::plan::model::{
 };
 use crate::plan::replacing::{Notes, has_run_since, notes, noun, refuse_wrong, why_touched};
 use crate::plan::restore::{Begin, RestoreInput, version_there};
-use crate::plan::settings;
 use crate::plan::survey::Survey;
+use crate::plan::{anew, settings};
 use crate::units::MemberName;
 
 /// The restore that is to be finished, if one is.
@@ -116,8 +116,11 @@ pub(super) fn check(
     (members, to_make): (&BTreeMap<MemberName, RestoreMember>, &[CreateAction]),
     findings: &mut Findings,
 ) {
-    if let Some(made) = to_make.first().filter(|_| !replaces(note)) {
-        lost_while_starting(made, from.backup, findings);
+    if !replaces(note) {
+        anew::replaced_data_there(survey, note, findings);
+        if let Some(made) = to_make.first() {
+            lost_while_starting(made, from.backup, findings);
+        }
     }
     let mut wrong = Vec::new();
     if !note.members.keys().eq(survey.members.iter().map(|member| &member.view.name).collect::<BTreeSet<_>>()) {

@@ -365,10 +365,7 @@ fn situation<'k>(
         } else {
             "start the members (their data is there), then plan again"
         };
-        let has_point = |member: &Surveyed<'_>| {
-            member.facts().is_some_and(|facts| facts.data_dir.rollback_points.iter().any(|point| point.version == *to))
-        };
-        let or_points = rung.is_some() && survey.members.iter().all(has_point);
+        let or_points = rung.is_some() && points::find(survey, to).is_ok();
         let points = if or_points { "; or, losing the writes since: `quorate rollback -points`" } else { "" };
         refuse(
             "cluster-answers",
@@ -502,7 +499,7 @@ pub(super) fn assemble(
             clients,
             advisories: Vec::new(),
         }],
-        given: Vec::new(),
+        given: Default::default(),
         later: Vec::new(),
         checks: findings.checks,
         warnings: findings.warnings,

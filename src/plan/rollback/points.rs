@@ -24,7 +24,10 @@ pub fn find(survey: &Survey<'_>, version: &Version) -> Result<PointSet, Vec<Stri
             Err(why) => missing.push(why),
         }
     }
-    missing.extend(removed_before(&found));
+    if missing.is_empty() {
+        missing.extend(of_other_members(&found));
+    }
+    missing.extend(found.iter().filter_map(|(name, point)| moved_since(survey, name, point)));
     if !missing.is_empty() {
         return Err(missing);
     }
@@ -38,9 +41,9 @@ pub fn find(survey: &Survey<'_>, version: &Version) -> Result<PointSet, Vec<Stri
     Ok(PointSet { version: version.clone(), members: found, lost })
 }
 
-/// Points of members that had left the cluster when a later one was taken: the log of that says so, and they would not start
-/// with it.
-fn removed_before(found: &[(MemberName, RollbackPointFacts)]) -> Vec<String> {
+/// The list of members comes back as the last point has it. One that had left by then would not start; those that have left since would
+/// count for the quorum, and never come.
+fn of_other_members(found: &[(MemberName, RollbackPointFacts)]) -> Vec<String> {
     let last = found.iter().filter(|(_, point)| !point.listed.is_empty());
     let Some((_, last)) = last.max_by(|(_, a), (_, b)| a.taken_at.cmp(&b.taken_at)) else { return Vec::new() };
     let gone = found.iter().filter_map(|(name, point)| {
@@ -51,13 +54,36 @@ fn removed_before(found: &[(MemberName, RollbackPointFacts)]) -> Vec<String> {
             point.path
         ))
     });
-    gone.collect()
+    let fewer = (last.listed.len() > found.len()).then(|| {
+        format!(
+            "{} is of a cluster of {} members, and {} are declared: they would wait for those that have left",
+            last.path,
+            last.listed.len(),
+            found.len()
+        )
+    });
+    gone.chain(fewer).collect()
 }
 
-/// The cluster whose points may be used: the one that members serve; where none does, that of the point that was taken
-/// last.
+/// Peer URLs come back as well: the others would look for a member where it was.
+fn moved_since(survey: &Survey<'_>, name: &MemberName, point: &RollbackPointFacts) -> Option<String> {
+    let now =
+        survey.serving_together().flat_map(|(_, etcd)| &etcd.members).find(|listed| listed.name == name.as_str())?;
+    let has_moved = !point.peer_urls.is_empty() && !now.peer_urls.iter().any(|url| point.peer_urls.contains(url));
+    has_moved.then(|| {
+        format!(
+            "{name}: by {} its peers would look for it at {}, and it is at {} now (`etcdctl member update` moves it back)",
+            point.path, point.peer_urls.join(","), now.peer_urls.join(",")
+        )
+    })
+}
+
+/// The cluster whose points may be used: the one that members serve; where none does, the one that most of them have data of;
+/// else that of the point that was taken last.
 fn cluster_of(survey: &Survey<'_>, version: &Version) -> Option<ClusterId> {
-    survey.cluster_id().or_else(|| {
+    let of_data = || survey.members.iter().filter_map(|member| member.facts()?.data_dir.cluster_id);
+    let of_most = || of_data().find(|id| of_data().filter(|other| other == id).count() * 2 > of_data().count());
+    survey.cluster_id().or_else(of_most).or_else(|| {
         let points = survey.members.iter().flat_map(|member| of_version(member, version));
         points.max_by(|a, b| a.taken_at.cmp(&b.taken_at)).and_then(|point| point.cluster_id)
     })

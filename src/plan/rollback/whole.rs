@@ -16,7 +16,7 @@ use crate::plan::rollback::steps::{give_up, steps};
 use crate::plan::rollback::{By, PointSet, Rollback, RollbackInput, assemble, points};
 use crate::plan::survey::{Survey, Surveyed};
 use crate::plan::target::{Direction, Way};
-use crate::plan::{hosts, replacing, settings};
+use crate::plan::{anew, hosts, replacing, settings};
 use crate::units::{MemberName, Version};
 
 /// From the points that are there.
@@ -84,6 +84,12 @@ pub fn finish(from: &RollbackInput<'_>, survey: &Survey<'_>, note: &Replacement)
     let serves = phase == ReplacementPhase::Replacing && may_have_served(survey);
     if serves && from.asked.by != By::Points {
         refuse_to_lose(survey, note, &mut findings);
+    }
+    survey.members.iter().for_each(|member| anew::forced(member, &mut findings));
+    if phase != ReplacementPhase::Replacing {
+        anew::replaced_data_there(survey, note, &mut findings);
+    }
+    if !findings.refusals.is_empty() {
         return Err(findings.refusals);
     }
     findings.warn(

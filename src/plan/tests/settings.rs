@@ -3,6 +3,7 @@
 use insta::assert_snapshot;
 
 use super::builders::*;
+use crate::observe::config_file;
 use crate::observe::inventory::{MemberFacts, OptionSource, V2Left};
 use crate::observe::options::Sources;
 use crate::observe::settings::{
@@ -435,4 +436,57 @@ fn a_config_file_that_the_old_binary_cannot_read_is_found_before_a_member_goes_b
     with(mixed("3.2.32", "3.3.27"), "int").plan();
     // 3.0 reads both.
     with(mixed("3.0.17", "3.1.20"), "string").plan();
+}
+
+#[test]
+fn a_switch_counts_under_the_name_that_the_new_version_knows() {
+    let there = healthy("3.6.14")
+        .to("3.7.1")
+        .option("m1", "peer-client-cert-auth", "true")
+        .facts("m1", |facts| facts.certificates = vec![certificate("peer-cert-file", &["10.9.9.9"])]);
+    there.clone().option("m1", "peer-skip-client-san-verification", "true").plan().unwrap();
+    let ignored = "experimental-peer-skip-client-san-verification";
+    there.option_from("m1", ignored, "true", OptionSource::Environment).refused("peer-certificates-name-hosts");
+}
+
+#[test]
+fn advice_for_a_config_file_names_the_section() {
+    let in_file = |text: &str| {
+        healthy("3.3.27").to("3.4.23").facts("m1", |facts| {
+            facts.options.extend(config_file::options(&config_file::parse(text).unwrap(), None, &KNOWLEDGE));
+        })
+    };
+    // At the top level they guard nothing.
+    let misplaced = "client-cert-auth: true\ntrusted-ca-file: /ca\n";
+    assert_snapshot!(
+        in_file(&format!("{misplaced}client-transport-security:\n  ca-file: /ca\n")).refused("option-that-guards")
+    );
+    let warnings = in_file(misplaced).plan().unwrap().warnings;
+    let told = "it reads `client-cert-auth: true` below client-transport-security";
+    assert!(warnings.iter().any(|note| note.text.ends_with(told)), "{warnings:?}");
+    in_file("auto-compaction-retention:\nclient-transport-security:\n  ca-file: null\n").plan().unwrap();
+}
+
+/// A way down was cut off after m3, between the binary and the files of m1, and the higher version is declared again.
+#[test]
+fn a_member_gets_the_files_of_the_binary_in_place_and_then_its_own_again() {
+    let cases = [
+        ("3.6.14", "3.5.33", "--feature-gates=InitialCorruptCheck=true", "--experimental-initial-corrupt-check=true"),
+        ("3.5.33", "3.4.45", "--log-level=warn", "--next-cluster-version-compatible=true"),
+    ];
+    for (higher, lower, set, needed) in cases {
+        let going_down = healthy(higher).to(lower).stopped_with_new_binary("m1");
+        let going_down = going_down.cluster_at(&lower[..3]).runs("m3", lower).facts("m3", |facts| {
+            facts.args.push(needed.to_owned());
+            by_its_unit(facts);
+        });
+        let plan = rewriting(set_in_its_unit(going_down.to(higher), set)).plan().unwrap();
+        let of_m1 = plan.steps().filter_map(|step| match &step.action {
+            Action::Member(action) if action.member == name("m1") => action.settings.as_ref(),
+            _ => None,
+        });
+        let [first, second] = of_m1.collect::<Vec<_>>()[..] else { panic!("{plan:?}") };
+        assert!(first.args.iter().any(|arg| arg == needed), "{first:?}");
+        assert_eq!(*second, first.reversed());
+    }
 }

@@ -78,24 +78,11 @@ find_exit() {
     [ -n "$exit_pid" ]
 }
 
-# Lists of one word a line: the arguments, and the environment (nothing of ours gets into it).
+# Lists of one word a line: the arguments, and the environment (nothing of ours gets into it). The runner reads that itself: in its
+# arguments everybody on the host would see it.
 start() { # MORE...
     more=$#
-    set -- "$@" "PATH=$PATH" "HOME=$dir"
-    if [ -f "$dir/env" ]; then
-        while IFS= read -r word || [ -n "$word" ]; do
-            # Comments, and what else sets nothing, would be taken for the program.
-            case $word in
-                [A-Za-z_]*=*) set -- "$@" "$word" ;;
-            esac
-        done <"$dir/env"
-    fi
-    # env would take a path with "=" in it for a variable.
-    # shellcheck disable=SC2016 # that shell fills these in
-    case $dir in
-        *=*) set -- "$@" sh -c 'exec "$0" "$@"' "$dir/etcd" ;;
-        *) set -- "$@" "$dir/etcd" ;;
-    esac
+    set -- "$@" "$dir/etcd"
     while IFS= read -r word || [ -n "$word" ]; do
         set -- "$@" "$word"
     done <"$dir/args"
@@ -107,12 +94,18 @@ start() { # MORE...
         more=$((more - 1))
     done
     # shellcheck disable=SC2016 # it is the runner that fills these in
-    setsid sh -c '
+    env -i "PATH=$PATH" "HOME=$dir" setsid sh -c '
         trap "" HUP
         dir=$1
         shift
         cd "$dir" || exit 1
-        env -i "$@" </dev/null >>"$dir/log" 2>&1 &
+        (
+            unset PWD OLDPWD
+            [ ! -f env ] || while IFS= read -r word || [ -n "$word" ]; do
+                case $word in [A-Za-z_]*=*) command export "$word" ;; esac
+            done <env
+            exec "$@"
+        ) </dev/null >>"$dir/log" 2>&1 &
         child=$!
         started=
         { IFS= read -r stat <"/proc/$child/stat"; } 2>/dev/null && {

@@ -20,6 +20,7 @@ fn request() -> CopyRequest {
         cluster_id: Some(ClusterId(0xc0ffee)),
         member_id: Some(MemberId(0xa1)),
         listed: [MemberId(0xa1), MemberId(0xa2)].into(),
+        peer_urls: Vec::new(),
         taken_at: "2026-01-02T03:04:05Z".into(),
     }
 }

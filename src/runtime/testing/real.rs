@@ -133,6 +133,7 @@ fn request(version: &Version) -> CopyRequest {
         cluster_id: None,
         member_id: None,
         listed: Default::default(),
+        peer_urls: Vec::new(),
         taken_at: "2026-01-02T03:04:05Z".into(),
     }
 }

@@ -181,6 +181,7 @@ async fn a_member_is_made_upgraded_and_taken_back_under_systemd() {
         cluster_id: None,
         member_id: None,
         listed: Default::default(),
+        peer_urls: Vec::new(),
         taken_at: "2026-01-02T03:04:05Z".into(),
     };
     let error = copy_data_dir(host, &site, &request, LONG, &|_| {}).await.unwrap_err();

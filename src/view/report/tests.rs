@@ -270,7 +270,10 @@ fn a_run_that_died_and_one_without_a_plan_are_told_as_well() {
     let text = text_of(&page_of(Some(&fixtures::upgrade()), &lines, None));
     assert!(text.contains("Ended without a word") && text.contains("They were not kept with this run."));
     let text = text_of(&page_of(None, &lines, None));
-    assert!(text.contains("a run whose plan cannot be read") && text.contains("`quorate plan` shows what is left"));
+    assert!(
+        text.contains("a run whose plan cannot be read")
+            && text.contains("<code>quorate plan</code> shows what is left")
+    );
     assert!(text_of(&page_of(None, &[], None)).contains("The journal tells of nothing that took time."));
 }
 

@@ -173,6 +173,7 @@ fn points(mut situation: Situation, release: &str, taken: &[(&str, u32, u64)]) -
                 cluster_id: Some(ClusterId(0xc0ff_ee00)),
                 member_id: None,
                 listed: BTreeSet::new(),
+                peer_urls: Vec::new(),
                 given_up: None,
                 changed_since: false,
                 files: 3,

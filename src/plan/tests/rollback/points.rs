@@ -178,3 +178,15 @@ fn a_way_down_is_not_what_a_rollback_undoes() {
 fn of_a_completed_upgrade_etcds_own_way_down_is_named_with_its_command() {
     assert_snapshot!(back(completed("3.6.14", "3.7.1")).after_run("3.6.14", "3.7.1").choices());
 }
+
+#[test]
+fn points_of_more_members_than_there_are_now_are_not_put_back() {
+    let shrunk = completed("3.1.20", "3.2.32").every_facts(|facts| {
+        facts.data_dir.rollback_points[0].listed = (1..=5).map(crate::plan::testing::member_id).collect();
+    });
+    let refusal = back(shrunk).after_run("3.1.20", "3.2.32").by_points().refused(&["rollback-points"]);
+    assert!(
+        refusal.split_whitespace().collect::<Vec<_>>().join(" ").contains("of 5 members, and 3 are declared"),
+        "{refusal}"
+    );
+}

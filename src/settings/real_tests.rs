@@ -1,0 +1,58 @@
+//! Keys and types of the config file are those of the programs themselves.
+
+use std::path::Path;
+use std::process::{Command, Stdio};
+
+use serde_json::json;
+
+use crate::etcd::testing;
+use crate::knowledge::{Flag, FlagKind};
+use crate::plan::testing::{KNOWLEDGE, version};
+use crate::settings::config_file::with_another;
+
+/// A server that has read its file ends at this, before it listens anywhere.
+const NO_DATA: &str = "data-dir: /dev/null/none\n";
+
+/// What it says where a value of the file is not of the type that it reads.
+fn complaint(etcd: &Path, text: &str) -> Option<String> {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, text).unwrap();
+    let mut command = Command::new(etcd);
+    let output = command.arg("--config-file").arg(file.path()).env_clear().stdin(Stdio::null()).output().unwrap();
+    let said = String::from_utf8_lossy(&[output.stderr, output.stdout].concat()).into_owned();
+    said.contains("cannot unmarshal").then_some(said)
+}
+
+/// No option takes a map: a server that does not mind one does not look at that key.
+fn reads(etcd: &Path, key: &str) -> bool {
+    let (top, below) = key.split_once('.').unwrap_or((key, ""));
+    let value = below.rsplit_terminator('.').fold(json!({"a": 1}), |inner, name| json!({name: inner}));
+    complaint(etcd, &format!("{NO_DATA}{top}: {value}\n")).is_some()
+}
+
+fn sample(flag: &Flag) -> &'static str {
+    match flag.kind {
+        FlagKind::Bool => "true",
+        FlagKind::Duration => "1m30s",
+        _ => "1",
+    }
+}
+
+#[test]
+fn each_version_reads_the_keys_that_are_known_of_it_as_they_are_written() {
+    for text in ["3.0.17", "3.1.20", "3.2.32", "3.3.27", "3.4.23", "3.5.33", "3.6.14", "3.7.1"] {
+        let Some(release) = testing::release(text) else { continue };
+        let (etcd, version) = (release.join("etcd"), version(text));
+        let mut all = NO_DATA.to_owned();
+        for flag in KNOWLEDGE.flags().iter().filter(|flag| flag.versions.contains(&version) && flag.name != "data-dir")
+        {
+            let is_read = flag.is_read_from_config(&version);
+            assert_eq!(reads(&etcd, flag.key()), is_read, "whether {text} reads {}", flag.key());
+            // What stands deeper than in one section is not written.
+            if is_read && flag.key().matches('.').count() < 2 {
+                all = with_another(&all, (&flag.name, sample(flag)), &version, &KNOWLEDGE).expect(&flag.name);
+            }
+        }
+        assert_eq!(complaint(&etcd, &all), None, "{text}: {all}");
+    }
+}

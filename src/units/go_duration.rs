@@ -1,0 +1,81 @@
+//! Spans of time as etcd's options have them.
+
+use std::fmt;
+
+/// A span as Go's `time.ParseDuration` reads it (`1h30m`, `1.5s`), in nanoseconds.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct GoDuration(pub i64);
+
+/// With their nanoseconds, the largest first.
+const UNITS: [(&str, i64); 8] = [
+    ("h", 3_600_000_000_000),
+    ("m", 60_000_000_000),
+    ("s", 1_000_000_000),
+    ("ms", 1_000_000),
+    ("us", 1_000),
+    ("µs", 1_000),
+    ("μs", 1_000),
+    ("ns", 1),
+];
+
+impl GoDuration {
+    /// `None` for what Go refuses: a number without its unit, days, more than 292 years.
+    #[must_use]
+    pub fn parse(text: &str) -> Option<Self> {
+        let mut rest = text.strip_prefix(['+', '-']).unwrap_or(text);
+        if rest == "0" {
+            return Some(Self(0));
+        }
+        let is_of_number = |c: char| c.is_ascii_digit() || c == '.';
+        let mut sum = 0i64;
+        loop {
+            let (number, behind) = rest.split_at(rest.find(|c| !is_of_number(c))?);
+            let (unit, behind) = behind.split_at(behind.find(is_of_number).unwrap_or(behind.len()));
+            let (_, each) = UNITS.iter().find(|(name, _)| *name == unit)?;
+            sum = sum.checked_add(times(number, *each)?)?;
+            if behind.is_empty() {
+                return Some(Self(if text.starts_with('-') { -sum } else { sum }));
+            }
+            rest = behind;
+        }
+    }
+}
+
+fn times(number: &str, each: i64) -> Option<i64> {
+    match number.parse::<i64>() {
+        Ok(whole) => whole.checked_mul(each),
+        Err(_) => i64::try_from((number.parse::<f64>().ok()? * each as f64).round() as i128).ok(),
+    }
+}
+
+/// In the largest unit that makes a whole number of it.
+impl fmt::Display for GoDuration {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match UNITS.iter().find(|(_, each)| self.0 != 0 && self.0 % each == 0) {
+            Some((unit, each)) => write!(f, "{}{unit}", self.0 / each),
+            None => f.write_str("0"),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn is_read_as_go_reads_it() {
+        for (text, shown) in [("1h30m", "90m"), ("1.5s", "1500ms"), ("-60s", "-1m"), ("0s", "0"), ("7µs", "7us")] {
+            assert_eq!(GoDuration::parse(text).unwrap().to_string(), shown);
+        }
+        for text in ["", "5", "1d", "s", "1h30", "1..5s", "3000000h"] {
+            assert_eq!(GoDuration::parse(text), None, "{text}");
+        }
+    }
+
+    proptest::proptest! {
+        #[test]
+        fn comes_back_as_it_is_shown(nanoseconds in -i64::MAX..=i64::MAX) {
+            assert_eq!(GoDuration::parse(&GoDuration(nanoseconds).to_string()), Some(GoDuration(nanoseconds)));
+        }
+    }
+}

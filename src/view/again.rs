@@ -1,0 +1,189 @@
+//! Commands in advice, with the options that were given: without them the spec is not found, or declares another version.
+
+use super::escape::escape;
+use super::page::{Page, Tone};
+use crate::units::{Version, shell_words};
+
+/// Commands that do the same wherever they are typed.
+const OF_NO_FOLDER: [&str; 5] = ["explain", "help", "completion", "man", "version"];
+/// Those that take no variables.
+const READ_NO_SPEC: [&str; 4] = ["fmt", "import", "show", "apply FILE"];
+
+/// A command to be typed next.
+#[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub struct Again {
+    pub words: Vec<String>,
+    /// Options to be given as they were, without their values: these are not shown, or not there a second time.
+    pub untold: Vec<String>,
+}
+
+impl Again {
+    /// As a shell takes it.
+    #[must_use]
+    pub fn command(&self) -> String {
+        shell_words(&self.words)
+    }
+
+    /// For the middle of a sentence.
+    #[must_use]
+    pub fn in_words(&self) -> String {
+        format!("`{}`{}", self.command(), self.rest())
+    }
+
+    /// The program with its `-chdir`, and the command with all that follows it.
+    fn parts(&self) -> (&[String], &[String]) {
+        let name = self.words.iter().position(|word| !word.starts_with('-') && word != "quorate");
+        self.words.split_at(name.unwrap_or(self.words.len()))
+    }
+
+    /// The options that say what the spec declares.
+    fn of_the_spec(&self) -> Vec<String> {
+        let (mut options, mut rest) = (Vec::new(), self.parts().1.iter());
+        while let Some(word) = rest.next() {
+            if word == "-var" {
+                options.extend([word].into_iter().chain(rest.next()).cloned());
+            } else if word.starts_with("-var-file=") || word.starts_with("-cluster=") {
+                options.push(word.clone());
+            }
+        }
+        options
+    }
+
+    /// Another command on the same spec: what is given to this one alone is left out.
+    #[must_use]
+    pub fn as_command(&self, name: &str) -> Self {
+        Self { words: [self.parts().0, &[name.to_owned()], &self.of_the_spec()].concat(), untold: self.untold.clone() }
+    }
+
+    /// The same for a spec that declares another version: a variable that was given the one is given the other.
+    #[must_use]
+    pub fn declaring(mut self, declared: &Version, wanted: &Version) -> Self {
+        let (declared, wanted) = (format!("={declared}"), format!("={wanted}"));
+        let mut before = "";
+        for word in &mut self.words {
+            let is_value = before == "-var";
+            before = if word == "-var" { "-var" } else { "" };
+            if let Some(name) = word.strip_suffix(&declared).filter(|_| is_value) {
+                *word = format!("{name}{wanted}");
+            }
+        }
+        self
+    }
+
+    /// Advice whose commands, which stand in backticks, are given what this one was. What they have already stays.
+    #[must_use]
+    pub fn told_in(&self, advice: &str) -> String {
+        const BEGIN: &str = "`quorate ";
+        let mut parts = advice.split(BEGIN);
+        let mut told = parts.next().unwrap_or_default().to_owned();
+        for part in parts {
+            told.push_str(&match part.split_once('`') {
+                Some((words, behind)) => self.completed(words, behind) + behind,
+                None => format!("{BEGIN}{part}"),
+            });
+        }
+        told
+    }
+
+    /// One of them, by its words after the program's name, and the text behind it.
+    fn completed(&self, words: &str, behind: &str) -> String {
+        let (program, own) = self.parts();
+        let is_one_of = |names: &[&str]| names.iter().any(|name| words.starts_with(name));
+        if program.is_empty() || words.starts_with('-') || words.ends_with("-help") || is_one_of(&OF_NO_FOLDER) {
+            return format!("`quorate {words}`");
+        }
+        let here = format!("{} {words}", shell_words(program));
+        let has_them =
+            [" -var", " -cluster="].iter().any(|option| words.contains(option)) || behind.starts_with(" (and -var");
+        if has_them || is_one_of(&READ_NO_SPEC) {
+            return format!("`{here}`");
+        }
+        // Of a restore the backup is named.
+        let name = if words.starts_with("restore ") && !words.contains(" -") { "restore" } else { words };
+        if own.first().is_some_and(|own| own == name) {
+            return self.in_words();
+        }
+        format!("`{}`{}", format!("{here} {}", shell_words(&self.of_the_spec())).trim_end(), self.rest())
+    }
+
+    /// What is not among the words, in brackets.
+    #[must_use]
+    pub fn rest(&self) -> String {
+        match self.untold.as_slice() {
+            [] => String::new(),
+            options => format!(" (and {} as given: what may be secret is not repeated)", options.join(", ")),
+        }
+    }
+
+    pub(super) fn write(&self, page: &mut Page) {
+        page.verbatim(2, Tone::Strong, &escape(&self.command()));
+        if !self.untold.is_empty() {
+            page.text(2, Tone::Faint, self.rest().trim());
+        }
+    }
+}
+
+impl Default for Again {
+    fn default() -> Self {
+        Self { words: vec!["quorate".to_owned(), "apply".to_owned()], untold: Vec::new() }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn another_command_is_given_what_both_take() {
+        let words = |text: &str| text.split(' ').map(str::to_owned).collect();
+        for (apply, rollback) in [
+            (
+                "quorate -chdir=prod apply -var a=1 -cluster=main -until=3.4",
+                "quorate -chdir=prod rollback -var a=1 -cluster=main",
+            ),
+            ("quorate apply plan.json -var-file=f", "quorate rollback -var-file=f"),
+            ("quorate apply", "quorate rollback"),
+        ] {
+            let again = Again { words: words(apply), untold: Vec::new() };
+            assert_eq!(again.as_command("rollback").command(), rollback);
+        }
+    }
+
+    #[test]
+    fn a_variable_declares_another_version() {
+        let words = ["quorate", "restore", "-var", "release=3.2.32", "-var", "x=13.2.32", "=3.2.32"].map(str::to_owned);
+        let again = Again { words: words.to_vec(), untold: Vec::new() };
+        let declaring = again.declaring(&"3.2.32".parse().unwrap(), &"3.1.20".parse().unwrap());
+        assert_eq!(declaring.command(), "quorate restore -var release=3.1.20 -var x=13.2.32 =3.2.32");
+    }
+
+    #[test]
+    fn advice_names_the_command_with_the_options_that_were_given() {
+        let words = ["quorate", "apply", "-var", "release=3.2.32"].map(str::to_owned).to_vec();
+        let again = Again { words, untold: vec!["-var token".to_owned()] };
+        assert_eq!(
+            again.told_in("then `quorate apply` again; `quorate plan` shows what is left"),
+            "then `quorate apply -var release=3.2.32` (and -var token as given: what may be secret is not repeated) again; \
+             `quorate plan -var release=3.2.32` (and -var token as given: what may be secret is not repeated) shows what is left"
+        );
+        let words = ["quorate", "restore", "b1", "-var", "x=y"].map(str::to_owned).to_vec();
+        let again = Again { words, untold: Vec::new() };
+        assert_eq!(again.told_in("`quorate restore b1` again, and `"), "`quorate restore b1 -var x=y` again, and `");
+        assert_eq!(Again::default().told_in("then `quorate apply` again"), "then `quorate apply` again");
+    }
+
+    #[test]
+    fn what_is_given_is_given_once_and_only_where_it_is_taken() {
+        let words = ["quorate", "-chdir=prod", "rollback", "-points", "-cluster=a"].map(str::to_owned).to_vec();
+        let again = Again { words, untold: Vec::new() };
+        let told = again.told_in("`quorate backup list`, `quorate apply FILE`, `quorate explain x`");
+        assert_eq!(
+            told,
+            "`quorate -chdir=prod backup list -cluster=a`, `quorate -chdir=prod apply FILE`, `quorate explain x`"
+        );
+        assert_eq!(again.told_in(&told), told);
+        let secret = Again { untold: vec!["-var pw".to_owned()], ..Again::default() };
+        let told = secret.told_in("`quorate apply`, `quorate plan`");
+        assert_eq!(secret.told_in(&told), told);
+    }
+}
