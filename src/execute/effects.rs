@@ -17,6 +17,7 @@ use crate::execute::logs::Logs;
 use crate::execute::looks::Looks;
 use crate::execute::member;
 use crate::execute::outstanding::Outstanding;
+use crate::execute::put_back::put_back;
 use crate::execute::readd;
 use crate::execute::replace;
 use crate::execute::restore;
@@ -189,7 +190,7 @@ impl<'a> Performer<'a> {
             },
             Effect::StartTogether => self.start_together(step, looks).await,
             Effect::PutBack { .. } => match &step.action {
-                Action::Member(action) => member::put_back(self, action, looks).await,
+                Action::Member(action) => put_back(self, action, looks).await,
                 _ => Err(ExecuteError::WrongStep { step: step.id }),
             },
         };

@@ -27,6 +27,7 @@ mod logs;
 mod looks;
 pub mod member;
 mod outstanding;
+mod put_back;
 mod raft_snapshots;
 mod readd;
 pub(crate) mod replace;

@@ -38,6 +38,7 @@ pub mod rollback;
 mod room;
 pub mod rules;
 mod rung;
+mod service;
 mod settings;
 mod settle;
 mod start;
@@ -66,7 +67,7 @@ use crate::runtime::Templates;
 use crate::spec::model::{Cluster, Toggle};
 use crate::units::{Bytes, Minor, Version};
 
-pub use hosts::IN_A_CONTAINER;
+pub use service::IN_A_CONTAINER;
 
 /// What the state remembers of how the cluster was made.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -303,7 +303,10 @@ fn stays_on_the_way(member: &Surveyed<'_>, to: &Version, live: Minor, knowledge:
                     "{} is down, and the file {} is {version}; the cluster is at {live}",
                     member.view.name, facts.binary.path
                 ),
-                must: format!("a member that is down is started on a {live} release, or on one of {}", to.minor()),
+                must: match to.minor() {
+                    next if next == live => format!("a member that is down is started on a {live} release"),
+                    next => format!("a member that is down is started on a {live} release, or on one of {next}"),
+                },
                 fix: format!("put the {live} binary that it ran back at that path, then plan again"),
             },
             None,

@@ -177,6 +177,11 @@ fn survives(text: &str) {
     }
 }
 
+#[test]
+fn a_block_that_is_opened_twice_does_not_panic() {
+    survives("quorate {{");
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { cases: 384, ..ProptestConfig::default() })]
 

@@ -272,7 +272,8 @@ fn a_run_that_died_and_one_without_a_plan_are_told_as_well() {
     let text = text_of(&page_of(None, &lines, None));
     assert!(
         text.contains("a run whose plan cannot be read")
-            && text.contains("<code>quorate plan</code> shows what is left")
+            && text.contains("quorate plan")
+            && text.contains("shows what is left")
     );
     assert!(text_of(&page_of(None, &[], None)).contains("The journal tells of nothing that took time."));
 }

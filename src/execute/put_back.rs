@@ -1,0 +1,182 @@
+//! A member that did not come up gets back the binary and the files that it had.
+
+use std::time::{Duration, Instant};
+
+use crate::execute::ExecuteError;
+use crate::execute::effects::{Performer, skipped};
+use crate::execute::gates::no_way_back;
+use crate::execute::journal::EffectResult;
+use crate::execute::looks::Looks;
+use crate::execute::member::{START_WATCH, runs_another, start_member};
+use crate::execute::readd;
+use crate::execute::settings;
+use crate::plan::model::MemberAction;
+use crate::runtime::{
+    Digest, MemberNow, Room, Service, StopOutcome, SwapBack, find_kept, is_running, start, stop, swap_back,
+};
+use crate::units::MemberName;
+
+/// The old binary again, running: whatever the failed attempt left.
+pub async fn put_back(
+    performer: &mut Performer<'_>,
+    action: &MemberAction,
+    looks: &mut Looks<'_>,
+) -> Result<EffectResult, ExecuteError> {
+    let member = performer.world.member(&action.member)?;
+    if action.keeps_its_binary() {
+        return with_old_settings(performer, action, looks).await;
+    }
+    let old = action.binary.old_sha256.ok_or_else(|| ExecuteError::OldBinaryGone { member: action.member.clone() })?;
+    let runs = looks.version(&action.member).cloned();
+    looks.forget(&action.member);
+    if let MemberNow::Running(now) = is_running(&member.host, &member.site, Digest::Compute).await?
+        && now.exe_sha256 == Some(old)
+    {
+        // Started by a reboot in the moment before the swap: its file is the new one already.
+        // It serves: what keeps the file from its place is told, and is no failure of this.
+        match put_binary_back(performer, action, looks).await {
+            Ok(()) | Err(ExecuteError::OldBinaryGone { .. }) => {}
+            Err(error) => performer.notice(format!(
+                "{} runs its old binary, and what it is started from next could not be put back: {error}",
+                action.member
+            )),
+        }
+        bring_along(performer, &action.member).await;
+        return Ok(skipped("it runs its old binary"));
+    }
+    if let Some(refused) = runs.and_then(|runs| runs_another(action, &runs)) {
+        return Ok(refused);
+    }
+    stop_to_put_back(performer, &action.member).await?;
+    // Asked only now: without this member the cluster version cannot move any more.
+    if let Some(error) = refuses_old(action, looks).await {
+        let ready = performer.world.cluster.rollout.ready_timeout;
+        start_member(performer, action, ready, looks).await?;
+        return Err(error);
+    }
+    if action.readd.is_some() {
+        if action.from > action.to {
+            return go_on(performer, action, looks).await;
+        }
+        if readd::is_touched(performer, action).await? {
+            let result = readd::put_back(performer, action, looks).await;
+            if let Err(error @ ExecuteError::NotHeldBack { .. }) = result {
+                let ready = performer.world.cluster.rollout.ready_timeout;
+                start_member(performer, action, ready, looks).await?;
+                return Err(error);
+            }
+            return result;
+        }
+    }
+    put_binary_back(performer, action, looks).await?;
+    let ready = performer.world.cluster.rollout.ready_timeout;
+    start_member(performer, action, ready, looks).await
+}
+
+/// Somebody else started the member: what systemd had stopped with it is down still.
+async fn bring_along(performer: &Performer<'_>, name: &MemberName) {
+    let Ok(member) = performer.world.member(name) else { return };
+    if let Service::Systemd { .. } = member.site.service
+        && let Err(error) = start(&member.host, &member.site, START_WATCH).await
+    {
+        performer.notice(format!("services that were stopped with {name} may be down still: {error}"));
+    }
+}
+
+/// Whatever room its disk has: it is to come up with what it had.
+async fn stop_to_put_back(performer: &Performer<'_>, name: &MemberName) -> Result<(), ExecuteError> {
+    let member = performer.world.member(name)?;
+    let away = member.let_go().await;
+    let timeout = performer.world.cluster.rollout.stop_timeout;
+    let stopped = stop(&member.host, &member.site, timeout.duration(), Room::Whatever).await;
+    drop(away);
+    match stopped? {
+        StopOutcome::StillAlive { pid, waited, suspended } => {
+            Err(ExecuteError::WouldNotStop { member: name.clone(), pid, waited, suspended })
+        }
+        StopOutcome::Stopped { .. } | StopOutcome::AlreadyStopped { .. } => Ok(()),
+    }
+}
+
+/// A member that was restarted for other options alone: started again with those that it had.
+async fn with_old_settings(
+    performer: &mut Performer<'_>,
+    action: &MemberAction,
+    looks: &mut Looks<'_>,
+) -> Result<EffectResult, ExecuteError> {
+    looks.forget(&action.member);
+    stop_to_put_back(performer, &action.member).await?;
+    settings::put_back(performer, action).await?;
+    let ready = performer.world.cluster.rollout.ready_timeout;
+    start_member(performer, action, ready, looks).await
+}
+
+/// For a leader to answer again before it is given up: connections that were cut are made anew, and an election ends.
+const LEADER_PATIENCE: Duration = Duration::from_secs(10);
+
+/// Between two looks at who leads.
+const LEADER_PAUSE: Duration = Duration::from_millis(200);
+
+/// Why the old binary would not stay up, or could not be relied on to.
+async fn refuses_old(action: &MemberAction, looks: &mut Looks<'_>) -> Option<ExecuteError> {
+    let begun = Instant::now();
+    loop {
+        match no_way_back(action, &looks.look(&[], false).await) {
+            Some(ExecuteError::WayBackNotKnown { .. }) if begun.elapsed() < LEADER_PATIENCE => {
+                tokio::time::sleep(LEADER_PAUSE).await;
+            }
+            refused => return refused,
+        }
+    }
+}
+
+/// Of a step that was to re-add it: it goes on with what it ran, if the cluster still has it as it was.
+async fn go_on(
+    performer: &mut Performer<'_>,
+    action: &MemberAction,
+    looks: &mut Looks<'_>,
+) -> Result<EffectResult, ExecuteError> {
+    if !readd::may_go_on(action, looks).await? {
+        return Err(ExecuteError::HasLeft { member: action.member.clone() });
+    }
+    put_binary_back(performer, action, looks).await?;
+    let ready = performer.world.cluster.rollout.ready_timeout;
+    let started = start_member(performer, action, ready, looks).await?;
+    readd::forget(performer, action).await?;
+    Ok(started)
+}
+
+/// The binary that it had, in its place; what the failed attempt made ready goes.
+pub(super) async fn put_binary_back(
+    performer: &mut Performer<'_>,
+    action: &MemberAction,
+    looks: &mut Looks<'_>,
+) -> Result<(), ExecuteError> {
+    let member = performer.world.member(&action.member)?;
+    let old = action.binary.old_sha256.ok_or_else(|| ExecuteError::OldBinaryGone { member: action.member.clone() })?;
+    performer.prepared.remove(&action.member);
+    performer.taken.remove(&action.member);
+    let store = performer.world.cluster.runtime.store();
+    let kept = find_kept(&member.host, old, &store, &action.from)
+        .await?
+        .ok_or_else(|| ExecuteError::OldBinaryGone { member: action.member.clone() })?;
+    let back = SwapBack {
+        path: action.binary.path.clone(),
+        kept,
+        old_target: member.facts.as_ref().and_then(|facts| facts.binary.link_target.clone()),
+        old,
+        new: action.binary.new_sha256,
+    };
+    // Up: the files first. Down: the binary. So what is cut off between the two is the newer binary with the older files,
+    // which the next look knows what to do about.
+    let files_first = action.from <= action.to;
+    if files_first {
+        settings::put_back(performer, action).await?;
+    }
+    swap_back(&member.host, &back).await?;
+    if !files_first {
+        settings::put_back(performer, action).await?;
+    }
+    looks.note_file(&action.member, old);
+    Ok(())
+}
