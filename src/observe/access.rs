@@ -126,7 +126,7 @@ fn bracketed(host: &str) -> String {
     if host.contains(':') && !host.starts_with('[') { format!("[{host}]") } else { host.to_owned() }
 }
 
-/// `http://HOST:PORT`, `https://[V6]:PORT`. Sockets of the file system are none.
+/// `http://HOST:PORT`, `https://[V6]:PORT`. Sockets of the file system are none, nor is port 0, for which the kernel picks one.
 fn parse(text: &str) -> Option<Url> {
     let (scheme, rest) = text.split_once("://")?;
     let tls = match scheme {
@@ -145,7 +145,7 @@ fn parse(text: &str) -> Option<Url> {
     // `:2379` without a host is all addresses.
     let host = if host.is_empty() { "0.0.0.0" } else { host };
     (host.chars().all(plain) && !host.starts_with('-')).then_some(())?;
-    Some(Url { tls, host: host.to_owned(), port: port.parse().ok()? })
+    Some(Url { tls, host: host.to_owned(), port: port.parse().ok().filter(|port| *port != 0)? })
 }
 
 /// Which certificates the connection uses: the declared ones, else the member's own, or for one that is to be made those that it will
@@ -223,6 +223,7 @@ mod tests {
         for none in [
             "unix://x:1",
             "http://a",
+            "http://a:0",
             "http://a:99999",
             "http://a b:1",
             "http://-o:1",
