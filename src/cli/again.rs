@@ -2,11 +2,11 @@
 
 use std::path::Path;
 
-use super::context::{Context, VariableInput};
+use super::context::{Context, Given, VariableInput};
 use super::failure::Failure;
 use super::session;
 use crate::drift::Finding;
-use crate::plan::model::{Given, Kind, Plan};
+use crate::plan::model::{Kind, Plan};
 use crate::view::Again;
 
 /// What finishes the run of this plan, should that be cut short: given what this command was given. `sensitive` are the variables
@@ -39,8 +39,8 @@ pub fn command(context: &Context, words: &[&str], sensitive: &[String]) -> Again
     let mut again = program(context.chdir.as_deref());
     let mut words = words.iter().map(|&word| word.to_owned());
     again.words.extend(words.next());
-    let Given { options, untold } = given(context, sensitive);
-    again.words.extend(options.into_iter().flatten());
+    let Given { words: options, untold } = given(context, sensitive);
+    again.words.extend(options);
     again.untold = untold;
     again.words.extend(words);
     again
@@ -50,11 +50,8 @@ pub fn command(context: &Context, words: &[&str], sensitive: &[String]) -> Again
 pub fn apply_saved(context: &Context, file: &Path, reads_spec: bool, sensitive: &[String]) -> Again {
     let path = file.display().to_string();
     let path = if path.starts_with('-') { format!("./{path}") } else { path };
-    let Given { options, untold } = if reads_spec { given(context, sensitive) } else { Given::default() };
-    Again {
-        words: [program(context.chdir.as_deref()).words, vec!["apply".to_owned(), path], options.concat()].concat(),
-        untold,
-    }
+    let Given { words: options, untold } = if reads_spec { given(context, sensitive) } else { Given::default() };
+    Again { words: [program(context.chdir.as_deref()).words, vec!["apply".to_owned(), path], options].concat(), untold }
 }
 
 /// A command of earlier, typed where this one was.
@@ -91,12 +88,9 @@ pub fn given(context: &Context, sensitive: &[String]) -> Given {
     }
     options.extend(context.cluster.as_ref().map(|cluster| vec![format!("-cluster={cluster}")]));
     let saved = &context.saved_with;
-    Given { options: after(&saved.options, options), untold: after(&saved.untold, untold) }
-}
-
-/// Of what is given twice, the later one stays.
-fn after<T: Clone + PartialEq>(earlier: &[T], later: Vec<T>) -> Vec<T> {
-    [earlier.iter().filter(|one| !later.contains(one)).cloned().collect(), later].concat()
+    options.retain(|option| !saved.words.windows(option.len()).any(|words| words == option));
+    untold.retain(|option| !saved.untold.contains(option));
+    Given { words: [saved.words.clone(), options.concat()].concat(), untold: [saved.untold.clone(), untold].concat() }
 }
 
 /// Gives the commands that findings advise what this one was given.

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use super::args::ApplyArgs;
-use super::context::{Context, Format};
+use super::context::{Context, Format, Given};
 use super::exit::Exit;
 use super::failure::Failure;
 use super::session::{self, Live, Planned, Signals};
@@ -25,7 +25,8 @@ pub fn run(args: &ApplyArgs, context: &Context) -> Result<Exit, Failure> {
         match &args.plan_file {
             Some(path) => {
                 let plan = file::load(path)?;
-                let context = &Context { saved_with: plan.given.clone(), ..context.clone() };
+                let saved_with = Given { words: plan.given.clone(), untold: plan.untold.clone() };
+                let context = &Context { saved_with, ..context.clone() };
                 saved(plan, path, context).await.map_err(|failure| again::in_failure(context, failure))
             }
             None => fresh(args, context).await,

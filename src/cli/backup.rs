@@ -47,6 +47,7 @@ pub fn run(context: &Context) -> Result<Exit, Failure> {
         }
     };
     let unexpected = unexpected.into_inner().unwrap_or_default();
+    report::keep_command(session.state(), &backup.id, &again::command(context, &["backup"], &session.sensitive));
     report::keep_logs(session.state(), &backup.id, &unexpected);
     screen.out.write(&match screen.format {
         Format::Json => json_line(&backup_json(&backup)),

@@ -5,7 +5,6 @@ use std::path::PathBuf;
 
 use super::args::{Declared, Parsed};
 use super::failure::Failure;
-use crate::plan::model::Given;
 use crate::session::CommandRule;
 use crate::spec::read_pipe;
 use crate::view::{Clock, Color, Face, Output, Reporter, Style, Terminal, TerminalKind};
@@ -18,6 +17,15 @@ pub enum VariableInput {
     File(PathBuf),
     /// A file that is a pipe, and what came through it or why nothing did.
     Piped(PathBuf, Result<Vec<u8>, String>),
+}
+
+/// What a command line gave to a spec.
+#[derive(Debug, Clone, Default)]
+pub struct Given {
+    /// Of `-var`, `-var-file` and `-cluster`.
+    pub words: Vec<String>,
+    /// Those whose values may be secret, without them.
+    pub untold: Vec<String>,
 }
 
 /// What was asked for, for commands that read the spec.

@@ -15,7 +15,12 @@ use crate::spec::{Inputs, Severity, cluster_names, default_state_dir};
 use crate::state::State;
 use crate::view::{import_json, import_text, json_line};
 
-pub fn run(args: &ImportArgs, screen: &Screen, environment: &[(String, String)]) -> Result<Exit, Failure> {
+pub fn run(
+    args: &ImportArgs,
+    chdir: Option<&Path>,
+    screen: &Screen,
+    environment: &[(String, String)],
+) -> Result<Exit, Failure> {
     let asked = asked(args)?;
     password_is_there(args, environment)?;
     // Found before anybody is asked for anything: a look takes time.
@@ -45,7 +50,7 @@ pub fn run(args: &ImportArgs, screen: &Screen, environment: &[(String, String)])
     screen.out.write(&match screen.format {
         Format::Json => json_line(&import_json(&args.out, asked.cluster.as_str(), &imported)),
         Format::Human => {
-            import_text(&args.out, asked.cluster.as_str(), &imported, &plan_of(args, &asked), screen.style())
+            import_text(&args.out, asked.cluster.as_str(), &imported, &plan_of(args, chdir, &asked), screen.style())
         }
     });
     Ok(if imported.problems.is_empty() { Exit::Success } else { Exit::Found })
@@ -83,11 +88,16 @@ fn fits_not(out: &Path, why: &str) -> Failure {
 }
 
 /// The command that plans it: beside other files of a spec the cluster has to be named.
-fn plan_of(args: &ImportArgs, asked: &Asked) -> String {
+fn plan_of(args: &ImportArgs, chdir: Option<&Path>, asked: &Asked) -> String {
     let folder = folder_of(&args.out);
     let is_of_spec = |entry: &std::fs::DirEntry| entry.path().extension().is_some_and(|ending| ending == "hcl");
     let files = std::fs::read_dir(folder).map_or(0, |entries| entries.flatten().filter(is_of_spec).count());
-    if files > 1 { format!("quorate plan -cluster={}", asked.cluster) } else { "quorate plan".to_owned() }
+    let from_here: PathBuf = chdir.into_iter().chain(args.out.parent()).collect();
+    let mut plan =
+        super::again::program(Some(from_here.components().as_path()).filter(|dir| !dir.as_os_str().is_empty()));
+    plan.words.push("plan".to_owned());
+    plan.words.extend((files > 1).then(|| format!("-cluster={}", asked.cluster)));
+    plan.command()
 }
 
 /// The password comes from where it will come from when the spec is used.

@@ -112,7 +112,7 @@ fn dispatch(parsed: Parsed, screen: &Screen) -> Result<Exit, Failure> {
         Command::Apply(args) => on(with_values(&args.declared)?, |context| apply::run(args, context)),
         Command::Status(args) => on(with_values(&args.declared)?, status::run),
         Command::Drift(args) => on(with_values(&args.declared)?, |context| drift::run(args, context)),
-        Command::Import(args) => import::run(args, screen, &context::environment()),
+        Command::Import(args) => import::run(args, parsed.global.chdir.as_deref(), screen, &context::environment()),
         Command::Restore(args) => on(with_values(&args.declared)?, |context| restore::run(args, context)),
         Command::Rollback(args) => on(with_values(&args.declared)?, |context| rollback::run(args, context)),
         Command::Show(args) => show::run(args, screen),

@@ -55,7 +55,8 @@ pub fn run(args: &PlanArgs, context: &Context) -> Result<Exit, Failure> {
     };
     // Saved before it is shown: whoever reads "saved" finds it there.
     if let Some(path) = &args.out {
-        plan.given = again::given(context, &session.sensitive);
+        let given = again::given(context, &session.sensitive);
+        (plan.given, plan.untold) = (given.words, given.untold);
         file::save(&plan, path)?;
     }
     match screen.format {

@@ -204,7 +204,12 @@ pub async fn mark(performer: &Performer<'_>, step: &Step) -> Result<EffectResult
     let replacement =
         Replacement { id: Some(id_of(performer, replacement.id.as_deref()).to_owned()), ..(**replacement).clone() };
     let note = serde_json::to_string(&replacement).map_err(|error| ExecuteError::Note { reason: error.to_string() })?;
-    let each = replacement.members.iter().map(async |(name, member)| {
+    // Cut off while the notes were removed: a host that is done gets none again, for the mark of its data went with it.
+    let only_ends = !performer.plan.steps().any(|step| matches!(step.action, Action::ReplaceData(_)));
+    let had_none =
+        |name: &MemberName| performer.plan.basis.members.get(name).is_some_and(|seen| seen.replacing_sha256.is_none());
+    let to_tell = replacement.members.iter().filter(|(name, _)| !(only_ends && had_none(name)));
+    let each = to_tell.map(async |(name, member)| {
         let host = &performer.world.member(name)?.host;
         Ok::<_, ExecuteError>(mark_replacement(host, paths(member), &note).await?)
     });

@@ -158,6 +158,7 @@ pub struct DataDir {
     pub replacing: Option<String>,
     /// It was written to after that.
     pub ran_since: bool,
+    pub not_put_in_place: bool,
     /// The place of a disk that is to hold it, and is not mounted.
     pub unmounted: Option<String>,
     /// Runs that have moved data aside here.
@@ -484,6 +485,7 @@ impl DataDir {
                 }
             }
             "has-served" => self.has_served = true,
+            "not-put-in-place" => self.not_put_in_place = true,
             "ran-since" => self.ran_since = true,
             "unmounted" => self.unmounted = Some(record.text.clone()),
             "aside" => self.set_aside.push(record.text.clone()),

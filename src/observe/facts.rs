@@ -326,6 +326,7 @@ fn data_dir_facts(answer: &Answer, path: &str, data: &DataDir) -> DataDirFacts {
         rollback_points: data.rollback_points.iter().filter_map(rollback_point).collect(),
         replacing: data.replacing.clone(),
         ran_since: data.ran_since,
+        not_put_in_place: data.not_put_in_place,
         set_aside: data.set_aside.clone(),
         laid_ready: data.laid_ready.clone(),
         unmounted: data.unmounted.clone(),

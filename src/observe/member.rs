@@ -379,7 +379,8 @@ pub fn missing(answer: &Answer, setup: &Setup, declared: &Declared<'_>) -> Vec<L
 }
 
 /// Options that name a member's own certificates, and those that name their keys.
-pub const CERTIFICATES: [(&str, &str); 2] = [("cert-file", "key-file"), ("peer-cert-file", "peer-key-file")];
+pub const CERTIFICATES: [(&str, &str); 3] =
+    [("cert-file", "key-file"), ("peer-cert-file", "peer-key-file"), ("peer-client-cert-file", "peer-client-key-file")];
 
 /// Options that name certificates to check others by.
 pub const AUTHORITIES: [&str; 2] = ["trusted-ca-file", "peer-trusted-ca-file"];

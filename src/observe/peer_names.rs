@@ -16,8 +16,8 @@ use crate::spec::model::Cluster;
 use crate::units::MemberName;
 
 const SCRIPT: &str = include_str!("names.sh");
-/// By this option a member names the certificate that it shows to its peers.
-pub const OPTION: &str = "peer-cert-file";
+/// By these options a member names the certificate that it connects to its peers with: the first that it has.
+const OPTIONS: [&str; 2] = ["peer-client-cert-file", "peer-cert-file"];
 /// Of one certificate.
 const MOST_NAMES: usize = 16;
 
@@ -78,7 +78,12 @@ impl Named {
 
 fn peer_certificate(view: &MemberView) -> Option<&CertificateFacts> {
     let facts = view.host.known()?.member.as_ref()?;
-    facts.certificates.iter().find(|certificate| certificate.option == OPTION && certificate.problem.is_none())
+    shown_to_peers(&facts.certificates).filter(|certificate| certificate.problem.is_none())
+}
+
+/// The one of a member's certificates that it connects to its peers with.
+pub fn shown_to_peers(certificates: &[CertificateFacts]) -> Option<&CertificateFacts> {
+    OPTIONS.iter().find_map(|option| certificates.iter().find(|certificate| certificate.option == *option))
 }
 
 /// Asks the hosts of the others, where there is something to ask: one exchange with each, within `deadline`. `nonce` marks
@@ -104,7 +109,7 @@ pub async fn look_up(
         for view in members.iter_mut().filter(|view| strangers.contains(&&view.name)) {
             let Seen::Known(host) = &mut view.host else { continue };
             let certificates = host.member.iter_mut().flat_map(|facts| &mut facts.certificates);
-            for certificate in certificates.filter(|certificate| certificate.option == OPTION) {
+            for certificate in certificates.filter(|certificate| OPTIONS.contains(&certificate.option.as_str())) {
                 certificate.not_found_by.push(name.clone());
             }
         }

@@ -445,8 +445,8 @@ find_unread_drop_ins() {
     unit_id=${unit_id%%"$nl"*}
     set +f
     for file in "/etc/systemd/system/$unit_id".d/*.conf "/run/systemd/system/$unit_id".d/*.conf; do
-        case $told in *"/${file##*/}"*) continue ;; esac
-        if [ -f "$file" ] && [ ! -L "$file" ]; then told=${told}UnreadDropIn=yes$nl; fi
+        case $files in *"/${file##*/}$nl"*) continue ;; esac
+        [ ! -s "$file" ] || told=${told}UnreadDropIn=yes$nl
     done
     set -f
 }
@@ -486,6 +486,10 @@ tell_unit() {
             MainPID=0) ;;
             MainPID=*) main_pid=${line#*=} ;;
             FragmentPath=/*) files=${line#*=}$nl$files ;;
+            # A name with a space or another odd character stands in quotes.
+            DropInPaths=*'"'*)
+                files=$files$(printf '%s\n' "${line#*=}" | grep -aoE '"([^"\\]|\\.)*"|[^ "]+' | sed -e 's/^"\(.*\)"$/\1/' -e 's/\\\(.\)/\1/g')$nl
+                ;;
             DropInPaths=/*)
                 split "${line#*=}"
                 files=$files$words
@@ -637,6 +641,7 @@ tell_space() { # PATH DEVICE, which is empty where it is not known; and by which
 tell_points() {
     if [ -f "$1.quorate-replacing" ]; then
         head -c "$most" "$1.quorate-replacing" 2>/dev/null | encode replacing
+        [ -e "$1/member/quorate-put-in-place" ] || tell not-put-in-place
         # Whoever was started since has written to its log, or to its database.
         set +f
         for part in "$1"/*.wal "$1"/*/*.wal "$1"/member/wal/* "$1"/member/snap/*; do

@@ -49,7 +49,7 @@ impl Properties {
             kind: text("Type"),
             restart: text("Restart"),
             fragment_path: path("FragmentPath"),
-            drop_ins: self.get("DropInPaths").split_whitespace().map(str::to_owned).collect(),
+            drop_ins: split_words(self.get("DropInPaths")),
             timeout_stop_us: microseconds(self.get("TimeoutStopUSec")),
             // The probe's own: it asks what hangs on what.
             takes_along: self.all("TakesAlong").iter().cloned().collect::<BTreeSet<_>>().into_iter().collect(),
@@ -58,9 +58,9 @@ impl Properties {
     }
 
     /// The unit's file and its drop-ins, in the order in which they are read.
-    pub fn unit_files(&self) -> impl Iterator<Item = &str> {
+    pub fn unit_files(&self) -> impl Iterator<Item = String> {
         let fragment = Some(self.get("FragmentPath")).filter(|path| !path.is_empty());
-        fragment.into_iter().chain(self.get("DropInPaths").split_whitespace())
+        fragment.map(str::to_owned).into_iter().chain(split_words(self.get("DropInPaths")))
     }
 
     /// Environment files in the order in which they are read.

@@ -26,6 +26,7 @@ pub fn replaced_data_there(survey: &Survey<'_>, note: &Replacement, findings: &m
         let is = match (data.has_member, data.lacks_log) {
             (false, _) => "is no member data",
             (true, true) if member.etcd().is_none() => "is data without its log",
+            (true, _) if data.not_put_in_place => "is other data",
             (true, _) if is_behind_its_copy(member, survey, note) => "is less than its rollback point held",
             (true, _) => continue,
         };
@@ -35,7 +36,7 @@ pub fn replaced_data_there(survey: &Survey<'_>, note: &Replacement, findings: &m
             Words {
                 seen: format!("{} had its data from run {}, and now there {is} in {}", member.view.name, note.id.as_deref().unwrap_or("?"), data.path),
                 must: "a member is started on the data that was put in place: without, it begins a new, empty cluster".to_owned(),
-                fix: "see whether the disks with its data and its log are mounted (stop the member first), and run this again; where the \
+                fix: "stop all members, see that the disks with their data and their logs are mounted, and run this again; where the \
                       data is lost, `quorate restore -anew BACKUP`".to_owned(),
             },
             None,
@@ -43,7 +44,7 @@ pub fn replaced_data_there(survey: &Survey<'_>, note: &Replacement, findings: &m
     }
 }
 
-/// A leader has all that was committed when the copies were taken, unless its host has started it on nothing.
+/// A leader has all that was committed when the copies were taken, unless its host has started it without the disk of its log.
 fn is_behind_its_copy(member: &Surveyed<'_>, survey: &Survey<'_>, note: &Replacement) -> bool {
     let name = &member.view.name;
     let indexes = || {

@@ -69,8 +69,8 @@ impl PlanFileError {
             Self::NotAFile { .. } | Self::NotForPlans { .. } => {
                 "name a file that is not there yet, such as -out=new.plan"
             }
-            Self::Unsaveable { .. } => "apply without saving: quorate apply",
-            Self::NewerFormat { .. } => "use the quorate that made it, or make a new plan: quorate plan -out=FILE",
+            Self::Unsaveable { .. } => "apply without saving: `quorate apply`",
+            Self::NewerFormat { .. } => "use the quorate that made it, or make a new plan: `quorate plan -out=FILE`",
             Self::NotJson { .. } | Self::NotAPlan { .. } | Self::TooLarge { .. } => {
                 "name a file that `quorate plan -out=FILE` wrote; to apply a spec in a folder: quorate -chdir=FOLDER apply"
             }
@@ -78,7 +78,7 @@ impl PlanFileError {
             | Self::CutShort { .. }
             | Self::OlderFormat { .. }
             | Self::Damaged { .. }
-            | Self::Edited { .. } => "make a new plan: quorate plan -out=FILE",
+            | Self::Edited { .. } => "make a new plan: `quorate plan -out=FILE`",
         }
     }
 }

@@ -10,6 +10,7 @@ mod backup;
 pub mod basis;
 mod bring_up;
 mod climb;
+mod config_keys;
 mod create;
 mod declared;
 mod descent;
@@ -424,7 +425,8 @@ fn assemble(input: &Input<'_>, survey: &Survey<'_>, way: &Way, findings: Finding
         },
         releases: if stages { input.releases.to_vec() } else { Vec::new() },
         rungs,
-        given: Default::default(),
+        given: Vec::new(),
+        untold: Vec::new(),
         later: Vec::new(),
         checks,
         warnings: findings.warnings,

@@ -59,9 +59,12 @@ pub struct Plan {
     /// What was checked before, and how it came out.
     pub checks: Vec<Check>,
     pub warnings: Vec<Note>,
-    /// When it was saved: what goes on from its run declares the same.
-    #[serde(default, skip_serializing_if = "Given::is_nothing")]
-    pub given: Given,
+    /// The words of `-var`, `-var-file` and `-cluster` when it was saved: what goes on from its run declares the same.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub given: Vec<String>,
+    /// Those of these options whose values may be secret, without them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub untold: Vec<String>,
 }
 
 /// A rung as it will be, by what is there now.
@@ -72,21 +75,6 @@ pub struct Foreseen {
     /// Its steps are numbered by themselves.
     pub rung: Rung,
     pub estimate: Span,
-}
-
-/// What a command line gave to a spec.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Given {
-    /// `-var`, `-var-file` and `-cluster`, each as its words.
-    pub options: Vec<Vec<String>>,
-    /// Those whose values may be secret, without them.
-    pub untold: Vec<String>,
-}
-
-impl Given {
-    fn is_nothing(&self) -> bool {
-        *self == Self::default()
-    }
 }
 
 impl Plan {

@@ -4,14 +4,14 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use crate::knowledge::{ConfigRule, ConfigRuleKind, Effect, FlagState, Knowledge, LooksAt, Replacement, YamlType};
-use crate::observe::inventory::{CertificateFacts, MemberFacts, OptionFact, OptionSource};
+use crate::observe::inventory::{MemberFacts, OptionFact, OptionSource};
 use crate::observe::peer_names;
 use crate::plan::declared::wrong_values;
 use crate::plan::findings::{Findings, Words, whom};
-use crate::plan::settings;
 use crate::plan::survey::Surveyed;
 use crate::plan::target::Way;
 use crate::plan::upgrade;
+use crate::plan::{config_keys, settings};
 use crate::settings::{FEATURE_GATES, Rewrite, Unfit, gates, line_to_write, older_form};
 use crate::spec::model::{Cluster, SettingsPolicy};
 use crate::units::Version;
@@ -29,14 +29,13 @@ pub fn check(cluster: &Cluster, way: &Way, members: &[Surveyed<'_>], knowledge: 
             Some(rewrite) => Cow::Borrowed(&rewrite.after),
             None => settings::at_start(facts),
         };
+        config_keys::check(cluster, (member, &at_start), (present(member, way), &way.to), knowledge, findings);
         let refused = findings.refusals.len();
         for option in &at_start.options {
             options += 1;
             let stays = rewritten.as_ref().and_then(|rewrite| why_it_stays(option, rewrite));
             if option.effective || !is_in_file(option) {
                 flag(option, way, member, &at_start, stays, knowledge, findings);
-            } else if at_start.option(&option.name).is_none() {
-                passed_over(option, member, (&way.to, knowledge), findings);
             }
         }
         if let Some(change) = rewritten.as_ref().and_then(|rewrite| rewrite.change.as_ref()) {
@@ -110,25 +109,6 @@ fn why_it_stays<'r>(option: &OptionFact, rewrite: &'r Rewrite) -> Option<&'r str
 
 fn is_in_file(option: &OptionFact) -> bool {
     matches!(option.source, OptionSource::ConfigFile { .. })
-}
-
-/// Whoever wrote an option where etcd does not look for it believes that it holds.
-fn passed_over(
-    option: &OptionFact,
-    member: &Surveyed<'_>,
-    (to, knowledge): (&Version, &Knowledge),
-    findings: &mut Findings,
-) {
-    let (OptionSource::ConfigFile { key, .. }, Some(flag)) = (&option.source, knowledge.flag(&option.name)) else {
-        return;
-    };
-    if option.value.is_empty() || !flag.versions.contains(to) || (flag.key() == key && flag.is_read_from_config(to)) {
-        return;
-    }
-    let how = line_to_write(&option.name, &option.value, to, knowledge)
-        .map_or_else(|why| why, |line| format!("it reads {line}"));
-    let text = format!("{} is set {}, where etcd ignores it: {how}", option.name, place(option, member));
-    findings.warn("option-without-effect", Some(&member.view.name), text, None);
 }
 
 fn flag(
@@ -281,7 +261,7 @@ fn newer_form(option: &OptionFact, instead: Option<&Replacement>) -> Vec<(String
     }
 }
 
-fn place(option: &OptionFact, member: &Surveyed<'_>) -> String {
+pub fn place(option: &OptionFact, member: &Surveyed<'_>) -> String {
     match &option.source {
         OptionSource::Argument => format!("as an argument of {}", member.view.name),
         OptionSource::Environment => format!("in the environment of {}", member.view.name),
@@ -395,6 +375,8 @@ fn violations(
             .certificates
             .iter()
             .filter(|certificate| certificate.problem.is_none() && !certificate.option.contains("ca"))
+            // Only whoever is connected to has to bear a name.
+            .filter(|certificate| !certificate.option.contains("client"))
             .filter(|certificate| certificate.dns_names.is_empty() && certificate.ip_addresses.is_empty())
             .map(|certificate| format!("{} ({}) has no subject alternative name", certificate.path, certificate.option))
             .collect(),
@@ -494,8 +476,8 @@ const ASKS_PEERS: [&str; 2] = ["peer-client-cert-auth", "peer-ca-file"];
 /// The certificate that a member shows to its peers must name the address it connects from, or a name that leads there.
 fn peer_certificate(cluster: &Cluster, member: &Surveyed<'_>, facts: &MemberFacts) -> Vec<String> {
     let asks = |name: &&str| facts.option(name).is_some_and(|set| !set.value.is_empty() && set.value != "false");
-    let of_peers = |certificate: &&CertificateFacts| certificate.option == peer_names::OPTION;
-    let Some(certificate) = facts.certificates.iter().find(of_peers).filter(|_| ASKS_PEERS.iter().any(asks)) else {
+    let Some(certificate) = peer_names::shown_to_peers(&facts.certificates).filter(|_| ASKS_PEERS.iter().any(asks))
+    else {
         return Vec::new();
     };
     let name = &member.view.name;

@@ -255,7 +255,8 @@ pub fn finish(input: &Input<'_>, note: &Replacement) -> Result<Plan, Vec<Refusal
     let mut clients = rung::clients_of(input, &note.from, &steps.list);
     clients.push(FOR_CLIENTS.to_owned());
     let asked = Asked::default();
-    let wrapped = RollbackInput { input: *input, runs: &[], backups: &BTreeMap::new(), asked: &asked };
+    let wrapped =
+        RollbackInput { input: *input, runs: &[], backups: &BTreeMap::new(), asked: &asked, is_unproved: false };
     Ok(rollback::assemble(&wrapped, &survey, (&note.from, &note.to), findings, steps.list, clients))
 }
 

@@ -193,6 +193,7 @@ pub fn data_dir() -> DataDirFacts {
         rollback_points: Vec::new(),
         replacing: None,
         ran_since: false,
+        not_put_in_place: false,
         set_aside: Vec::new(),
         laid_ready: Vec::new(),
         unmounted: None,

@@ -99,7 +99,7 @@ impl SessionError {
         match self {
             Self::Spec(_) => "correct the spec; `quorate validate` shows all that is wrong with it",
             Self::Refused(_) => "do what each refusal says, then plan again",
-            Self::Stale(_) => "make a new plan: quorate plan -out=FILE",
+            Self::Stale(_) => "make a new plan: `quorate plan -out=FILE`",
             Self::Cluster(_) => "name one of the spec's clusters: -cluster=NAME",
             Self::State(error) => of_state(error),
             Self::Knowledge(_) => {
@@ -240,7 +240,7 @@ fn of_backup(error: &BackupError) -> &'static str {
 fn of_restore(error: &BackupError) -> &'static str {
     match error {
         BackupError::Host(_) | BackupError::Etcd(_) => of_backup(error),
-        BackupError::File { .. } => "see that the backup is there, whole and readable: quorate backup verify ID",
+        BackupError::File { .. } => "see that the backup is there, whole and readable: `quorate backup verify ID`",
         BackupError::Tool { .. } => {
             "see that the disk of this machine has room for what is restored on trial; else restore another backup: \
              `quorate backup list` shows what is kept"

@@ -102,6 +102,12 @@ impl Session {
         newest.and_then(|(_, run)| run.ok()).is_some_and(|run| !run.journal.lines.is_empty() && !has_succeeded(&run))
     }
 
+    /// The same, and it was a rollback.
+    pub(super) fn rollback_was_cut_off(&self) -> bool {
+        let newest = || changing_runs(&self.state, &self.cluster.name).ok()?.next()?.1.ok()?.plan.ok();
+        self.cut_off() && newest().is_some_and(|plan| plan.kind == Kind::Rollback)
+    }
+
     /// A run that cannot be read counts as one that was not held: the next one stops once more.
     pub(super) fn held(&self) -> Option<Held> {
         let (id, run) = changing_runs(&self.state, &self.cluster.name).ok()?.next()?;

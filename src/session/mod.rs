@@ -170,8 +170,18 @@ impl Records {
         if cluster.is_some() || !found.0.iter().all(is_harmless) || !state_dir.is_dir() {
             return opened;
         }
-        let (state, none) = (State::at(&state_dir), Vec::new());
-        Ok(Self { state, clusters: Vec::new(), named: None, warnings: none, sensitive: Vec::new() })
+        // Which of them are secret only the whole spec tells.
+        let sensitive = inputs.given.iter().filter_map(|given| match given {
+            GivenOnLine::Value { name, .. } => Some(name.clone()),
+            _ => None,
+        });
+        Ok(Self {
+            state: State::at(&state_dir),
+            clusters: Vec::new(),
+            named: None,
+            warnings: Vec::new(),
+            sensitive: sensitive.collect(),
+        })
     }
 
     pub fn open(dir: &Path, inputs: &Inputs, cluster: Option<&str>) -> Result<Self, SessionError> {
@@ -240,5 +250,9 @@ mod tests {
         ];
         let session = Session::open(dir.path(), &Inputs { given, ..Inputs::default() }, None).unwrap();
         assert_eq!(session.sensitive, ["pw", "in", "sig"]);
+        // Runs are told without the other values as well.
+        std::fs::create_dir_all(default_state_dir(dir.path())).unwrap();
+        let some = Inputs { given: vec![value("pw", "hush-1")], ..Inputs::default() };
+        assert_eq!(Records::of_runs(dir.path(), &some, None).unwrap().sensitive, ["pw"]);
     }
 }

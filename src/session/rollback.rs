@@ -71,7 +71,8 @@ impl Session {
         events: Events<'_>,
     ) -> Result<Result<Rollback, Vec<Refusal>>, SessionError> {
         let (runs, backups) = (&self.changes(asked.to.as_ref())?, &self.backups_by_version());
-        let input = RollbackInput { input: self.input(live, Creation::NotKnown), runs, backups, asked };
+        let is_unproved = self.rollback_was_cut_off();
+        let input = RollbackInput { input: self.input(live, Creation::NotKnown), runs, backups, asked, is_unproved };
         let (first, wanted) = (plan(&input), wanted_releases(&input));
         let is_for_want_of_it = |refusals: &Vec<Refusal>| refusals.iter().all(|refusal| refusal.rule == NOT_KEPT);
         if wanted.is_empty() || !first.as_ref().is_err_and(is_for_want_of_it) {
@@ -80,7 +81,7 @@ impl Session {
         let found = get(self, wanted, events).await?;
         let input =
             Input { releases: &found.pins(), missing_releases: &found.missing, ..self.input(live, Creation::NotKnown) };
-        let decided = plan(&RollbackInput { input, runs, backups, asked });
+        let decided = plan(&RollbackInput { input, runs, backups, asked, is_unproved });
         live.found = found;
         Ok(decided)
     }

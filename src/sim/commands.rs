@@ -52,7 +52,13 @@ impl Sim {
                 let last = self.past.last(&self.scenario.cluster.name);
                 let asked = Asked { to: None, by };
                 let input = Input { releases: &[], held: None, ..input };
-                let from = RollbackInput { input, runs: last.as_slice(), backups: &BTreeMap::new(), asked: &asked };
+                let from = RollbackInput {
+                    input,
+                    runs: last.as_slice(),
+                    backups: &BTreeMap::new(),
+                    asked: &asked,
+                    is_unproved: false,
+                };
                 match rollback::plan(&from) {
                     Ok(Rollback::Plan(plan)) => Decided::Plan(plan),
                     Ok(Rollback::Nothing(_)) => Decided::Nothing,

@@ -406,6 +406,7 @@ fn facts(world: &World, no: MemberNo) -> MemberFacts {
             // A note holds only strings, numbers, lists and maps with string keys: it always serializes.
             replacing: member.beside.note.as_ref().and_then(|note| serde_json::to_string(note).ok()),
             ran_since: member.beside.ran_since,
+            not_put_in_place: false,
             set_aside: member.beside.aside.iter().map(|(id, _)| id.clone()).collect(),
             laid_ready: member.beside.ready.iter().map(|(id, _)| id.clone()).collect(),
             unmounted: None,

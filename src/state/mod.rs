@@ -47,7 +47,7 @@ pub enum StateError {
     Locked { path: PathBuf, holder: Option<Box<Holder>> },
     #[error(
         "{}: the state was in use on another machine, and nobody there has given it back: {holder}\n  do: whether that still \
-         goes on cannot be seen from here: look there; if it does not, take its record away: quorate unlock",
+         goes on cannot be seen from here: look there; if it does not, take its record away: `quorate unlock`",
         path.display()
     )]
     LockedElsewhere { path: PathBuf, holder: Box<Holder> },

@@ -89,7 +89,8 @@ impl Again {
     fn completed(&self, words: &str, behind: &str) -> String {
         let (program, own) = self.parts();
         let is_one_of = |names: &[&str]| names.iter().any(|name| words.starts_with(name));
-        if program.is_empty() || words.starts_with('-') || words.ends_with("-help") || is_one_of(&OF_NO_FOLDER) {
+        if program.is_empty() || words.starts_with(['-', '\'']) || words.ends_with("-help") || is_one_of(&OF_NO_FOLDER)
+        {
             return format!("`quorate {words}`");
         }
         let here = format!("{} {words}", shell_words(program));
@@ -182,6 +183,8 @@ mod tests {
             "`quorate -chdir=prod backup list -cluster=a`, `quorate -chdir=prod apply FILE`, `quorate explain x`"
         );
         assert_eq!(again.told_in(&told), told);
+        let quoted = Again { words: ["quorate", "-chdir=my prod"].map(str::to_owned).to_vec(), untold: Vec::new() };
+        assert_eq!(quoted.told_in(&quoted.told_in("`quorate plan`")), "`quorate '-chdir=my prod' plan`");
         let secret = Again { untold: vec!["-var pw".to_owned()], ..Again::default() };
         let told = secret.told_in("`quorate apply`, `quorate plan`");
         assert_eq!(secret.told_in(&told), told);

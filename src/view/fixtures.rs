@@ -220,7 +220,8 @@ fn plan(kind: Kind, basis: Basis, from: Option<&str>, to: &str) -> Plan {
         },
         releases: vec![pin(to, "amd64")],
         rungs: Vec::new(),
-        given: Default::default(),
+        given: Vec::new(),
+        untold: Vec::new(),
         later: Vec::new(),
         checks: vec![
             check("members-healthy", CheckOutcome::Passed, "all 3 members are healthy, no alarm is raised"),

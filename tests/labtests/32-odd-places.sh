@@ -103,3 +103,8 @@ on_host h1 "sed -i s/LimitNOFILE=.*/LimitNOFILE=1024/ /etc/systemd/system/etcd.s
 run_expect 2 quorate drift -var release=3.2.32
 assert_contains "$(squeezed "$OUT")" "h1 on 10.77.0.11: unit-unchanged (warning)"
 assert_contains "$(squeezed "$OUT")" "h3 on 10.77.0.13: unit-reloaded"
+# shellcheck disable=SC2016 # a name that systemd tells in quotes
+on_host h3 'cd /etc/systemd/system/etcd.service.d && mv x.conf /etc/x && ln -s /etc/x "a b\$.conf" && systemctl daemon-reload'
+run_expect 2 quorate drift -var release=3.2.32
+assert_contains "$(squeezed "$OUT")" "h3 on 10.77.0.13: unit-unchanged"
+assert_not_contains "$(squeezed "$OUT")" ": unit-reloaded"

@@ -80,10 +80,10 @@ records_of_others() {
   jq -c '.controller = "ops-elsewhere"' <<<"$record" >"$SPEC/.quorate/lock"
   run_expect 1 quorate apply -auto-approve -var release=3.2.32
   assert_contains "$(squeezed "$ERR")" "ops-elsewhere"
-  assert_contains "$(squeezed "$ERR")" "quorate unlock"
+  assert_contains "$(squeezed "$ERR")" "quorate -chdir=$SPEC unlock"
   run_expect 1 quorate unlock -var release=3.2.32
   assert_contains "$(squeezed "$OUT")" "who $(id -un) on ops-elsewhere"
-  assert_contains "$(squeezed "$ERR")" "quorate unlock -force"
+  assert_contains "$(squeezed "$ERR")" "quorate -chdir=$SPEC unlock -force"
   run_expect 0 quorate unlock -force -json -var release=3.2.32
   assert_eq "$(json "$WORK/OUT" '[.state, .unlocked] | @csv')" '"left",true' "unlock -json"
   run_expect 0 quorate unlock -var release=3.2.32

@@ -54,7 +54,7 @@ backups_are_kept_and_pruned() {
   q 1 restore "$upgrade" -auto-approve
   assert_contains "$(squeezed "$ERR")" "damaged"
   q 1 backup verify 20260101T000000Z-none
-  assert_contains "$(squeezed "$ERR")" "quorate backup list"
+  assert_contains "$(squeezed "$ERR")" "quorate -chdir=$SPEC backup list"
   UPGRADE=$upgrade
 }
 
@@ -71,7 +71,7 @@ runs_are_told() {
   assert_eq "$(json "$WORK/OUT" '[.type, .run.state, .run.ending.ending, .summary.steps[-1].done] | @csv')" \
     '"run","ended","succeeded",true' "runs show -json"
   q 1 runs show 20260101T000000Z-none
-  assert_contains "$(squeezed "$ERR")" "quorate runs"
+  assert_contains "$(squeezed "$ERR")" "quorate -chdir=$SPEC runs"
   # Torn, by a crash: read without it, and cut off by the next one who holds the lock.
   lines=$(wc -l <"$journal")
   cp "$journal" "$WORK/whole"
@@ -131,7 +131,7 @@ leftovers_go() {
   echo data | tee "$WORK/precious/x" >"$data.bak/x"
   ln -s "$WORK/precious" "$data.quorate-20260101T000000Z-aa-v3.1.20"
   q 1 clean
-  assert_contains "$(squeezed "$ERR")" "quorate clean -auto-approve"
+  assert_contains "$(squeezed "$ERR")" "quorate -chdir=$SPEC clean -auto-approve"
   q 0 clean -dry-run
   assert_contains "$(squeezed "$OUT")" "the way back of the last run"
   assert_file "$store/3.0.17"

@@ -63,9 +63,14 @@ sed -i '$d' "$SPEC/members/m1/args"
 say "a restore goes on where the disks are not mounted"
 ended_at_the_start 2 restore "$BACKUP"
 unmount m1 m2
-not_begun "now there is no member data" restore "$BACKUP"
+# As their units would: they make an empty cluster.
+for member in m1 m2; do start_by_hand "$member"; done
+for member in m1 m2; do wait_for 20 "$member answers" answers "$member"; done
+not_begun "now there is other data in $SPEC/members/m2/data" restore "$BACKUP"
+for member in m1 m2; do end_by_hand "$member" KILL && rm -r "$SPEC/members/$member/data/member"; done
 mount_again m1 m2
 restore 3.4.23
+assert_no_file "$SPEC/members/m1/data/member/quorate-put-in-place"
 has kept || fail "the key is gone"
 
 say "all are down, and the rollback points are of before the restore"

@@ -67,7 +67,7 @@ a_stall_that_is_too_long_ends_the_run_with_nobody_down() {
   said=$(squeezed "$(cat "$WORK/run")")
   assert_contains "$said" "no member answered for"
   assert_contains "$said" "apply -var release=3.3.27\` goes on with what is left"
-  assert_contains "$said" '`quorate rollback'
+  assert_contains "$said" "quorate -chdir=$SPEC rollback"
   assert_eq "$(running | wc -l)" 3 "members that run"
   assert_eq "$(of_journal 'map(select(.entry == "intent" and .effect.operation.type == "stop")) | length')" 1 "members that were stopped"
 }
@@ -104,7 +104,7 @@ an_election_that_takes_too_long_ends_the_run_safely() {
   assert_contains "$said" "no member answered for"
   assert_contains "$said" "max_stall"
   assert_contains "$said" 'apply -var release=2.2.5` goes on with what is left'
-  assert_contains "$said" '`quorate rollback'
+  assert_contains "$said" "quorate -chdir=$SPEC rollback"
   assert_eq "$(of_journal 'map(select(.entry == "stall-too-long")) | length')" 1 "stalls in the journal"
   assert_eq "$(running | wc -l)" 3 "members that run"
   for member in m1 m2 m3; do

@@ -42,6 +42,7 @@ flag "client-cert-allowed-hostname" {
   not_in_config = "3.4..3.5.13"
   default       = ""
   config_key    = "client-transport-security.allowed-hostname"
+  guards        = "With it only certificates of these names are let in; without it, all of the authority."
 }
 
 flag "client-cert-auth" {
@@ -106,6 +107,7 @@ flag "peer-cert-allowed-cn" {
   not_in_config = "3.3..3.5.13"
   default       = ""
   config_key    = "peer-transport-security.allowed-cn"
+  guards        = "With it only certificates of these names are let in; without it, all of the authority."
 }
 
 flag "peer-cert-allowed-hostname" {
@@ -114,6 +116,7 @@ flag "peer-cert-allowed-hostname" {
   not_in_config = "3.4..3.5.13"
   default       = ""
   config_key    = "peer-transport-security.allowed-hostname"
+  guards        = "With it only certificates of these names are let in; without it, all of the authority."
 }
 
 flag "peer-cert-file" {

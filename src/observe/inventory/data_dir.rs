@@ -65,6 +65,9 @@ pub struct DataDirFacts {
     /// The member was started since that note was written: what it holds may have been acknowledged.
     #[serde(default)]
     pub ran_since: bool,
+    /// There is that note, and the data lacks the mark of what a replacement puts in place.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub not_put_in_place: bool,
     /// Runs that have moved data aside here, to put other data in its place.
     #[serde(default)]
     pub set_aside: Vec<String>,

@@ -96,6 +96,8 @@ pub struct RollbackInput<'a> {
     /// The newest backup of each version of etcd.
     pub backups: &'a BTreeMap<Version, BackupTaken>,
     pub asked: &'a Asked,
+    /// The newest run was a rollback that did not come to its end: it owes its proof, also where all members are back.
+    pub is_unproved: bool,
 }
 
 impl<'a> RollbackInput<'a> {
@@ -272,6 +274,9 @@ fn target(from: &RollbackInput<'_>, survey: &Survey<'_>, ground: &Ground, findin
 /// All are of this version. Who is down was stopped on the way up or back, by a run that was cut off: it is brought up. Rollback
 /// points would take away what was written since, for nothing.
 fn already(from: &RollbackInput<'_>, ground: &Ground, version: &Version) -> Target {
+    if from.is_unproved && from.asked.by == By::Swap {
+        return Target::To(version.clone());
+    }
     nothing(from, ground, version, format!("all members run {version} already"))
 }
 
@@ -499,7 +504,8 @@ pub(super) fn assemble(
             clients,
             advisories: Vec::new(),
         }],
-        given: Default::default(),
+        given: Vec::new(),
+        untold: Vec::new(),
         later: Vec::new(),
         checks: findings.checks,
         warnings: findings.warnings,

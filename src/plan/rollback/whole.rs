@@ -250,7 +250,7 @@ fn refuse_points(to: &Version, why: &[String], findings: &mut Findings) {
             must: format!(
                 "every member has a rollback point of {to}: no member may keep data that has seen the newer version"
             ),
-            fix: "restore a backup instead: `quorate restore BACKUP`".to_owned(),
+            fix: format!("restore a backup instead: declare version = \"{to}\", then `quorate restore BACKUP`"),
         },
         None,
     );

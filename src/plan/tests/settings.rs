@@ -490,3 +490,27 @@ fn a_member_gets_the_files_of_the_binary_in_place_and_then_its_own_again() {
         assert_eq!(*second, first.reversed());
     }
 }
+
+#[test]
+fn who_is_let_in_does_not_change_by_which_keys_a_version_reads() {
+    let source =
+        OptionSource::ConfigFile { key: "peer-transport-security.allowed-cn".to_owned(), yaml_type: "list".to_owned() };
+    for (from, to, is_refused) in [("3.4.45", "3.5.33", true), ("3.5.33", "3.4.45", true), ("3.5.33", "3.6.14", false)]
+    {
+        let planned = healthy(from).to(to).option_from("m1", "peer-cert-allowed-cn", "etcd", source.clone()).plan();
+        let refusals = planned.err().unwrap_or_default();
+        assert_eq!(refusals.iter().any(|refusal| refusal.rule == "option-that-guards"), is_refused, "{refusals:?}");
+    }
+}
+
+#[test]
+fn peers_judge_the_certificate_that_a_member_connects_with() {
+    let with = |serves: &str, connects: &str| {
+        healthy("3.6.14").to("3.7.1").option("m1", "peer-client-cert-auth", "true").facts("m1", |facts| {
+            facts.certificates =
+                vec![certificate("peer-cert-file", &[serves]), certificate("peer-client-cert-file", &[connects])];
+        })
+    };
+    with("10.9.9.9", "10.0.0.11").plan().unwrap();
+    with("10.0.0.11", "10.9.9.9").refused("peer-certificates-name-hosts");
+}

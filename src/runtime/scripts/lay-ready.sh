@@ -56,7 +56,7 @@ forget_others() {
 }
 
 listing() {
-    (cd -- "$1" && find . -type f -exec stat -c '%n %s %y' -- {} + 2>/dev/null | sort)
+    (cd -- "$1" && find . -type f ! -name quorate-put-in-place -exec stat -c '%n %s %y' -- {} + 2>/dev/null | sort)
 }
 
 lay() { # FROM

@@ -60,6 +60,9 @@ put() { # FOLDER LIKE USER
         mode=$(stat -c %a -- "$2")
     elif [ -n "$3" ]; then
         owner=$3:
+    elif [ -d "$real" ]; then
+        # A WAL directory that is not there belongs to whom the data does.
+        owner=$(stat -c %u:%g -- "$real")
     fi
     if [ -n "$owner" ] && [ "$(stat -c %u:%g -- "$1")" != "$owner" ]; then
         said=$(chown -R -- "$owner" "$1" 2>&1) || refuse_failed "giving $1 to $owner" "$said"

@@ -14,6 +14,7 @@ main() {
     [ -z "$unit" ] || look_first
     unit_of_data
     look_first
+    mark
     unit_of_wal "$wal"
     [ -z "$unit" ] || replace
     unit_of_data
@@ -28,6 +29,15 @@ look_first() {
     [ ! -d "$unit.quorate-in-$id" ] || return 0
     [ -d "$unit" ] && [ -d "$unit.quorate-replaced-$id" ] && return 0
     refuse not-prepared "$unit.quorate-in-$id is not there"
+}
+
+# A host that comes up without its disk starts the member on nothing: by this file the data that was put in place is told from that.
+mark() {
+    member=$unit.quorate-in-$id
+    [ -n "$inner" ] || member=$member/member
+    [ -d "$member/snap" ] || return 0
+    said=$(touch -- "$member/quorate-put-in-place" 2>&1) || refuse_failed "writing into $member" "$said"
+    flush "$member"
 }
 
 replace() {

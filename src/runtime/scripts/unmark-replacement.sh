@@ -7,6 +7,9 @@ main() {
     [ -z "$unit" ] || remove_copies
     remove_note "$note"
     [ -z "$unit" ] || remove_note "$unit.quorate-replacing"
+    # Not before: without it, the note would say that this is other data.
+    flush "${note%/*}/"
+    remove_note "$real/member/quorate-put-in-place"
     done_with ok
 }
 

@@ -209,3 +209,18 @@ async fn where_a_disk_is_mounted_at_the_data_directory_what_is_in_it_is_made() {
     assert!(Path::new(&laid.path).join("snap/db").exists() && Path::new(&laid.path).join("wal/0.wal").exists());
     drop(disk);
 }
+
+#[tokio::test]
+async fn a_wal_directory_that_is_not_there_gets_the_owner_of_the_data() {
+    let bench = Bench::new().await;
+    let mut wanted = wanted(&bench, TOOL);
+    fs::create_dir_all(&wanted.site.data_dir).unwrap();
+    if is_root() {
+        std::os::unix::fs::chown(&wanted.site.data_dir, Some(4711), Some(4711)).unwrap();
+    }
+    let wal = bench.text("wal");
+    wanted.site.wal_dir = Some(wal.clone());
+    restore_beside(&bench.host, &wanted.site, &wanted.snapshot(), &|_| {}).await.unwrap();
+    let owner = |path: &str| fs::metadata(path).unwrap().uid();
+    assert_eq!(owner(&format!("{wal}.quorate-in-{ID}/0.wal")), owner(&wanted.site.data_dir));
+}

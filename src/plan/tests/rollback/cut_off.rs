@@ -172,10 +172,16 @@ fn notes_that_do_not_fit_are_not_acted_on() {
     back(there.unreachable("m3")).refused(&["host-reachable"]);
 }
 
-/// Their hosts came up without the disks, and their units started them.
+/// Their hosts came up without the disks of their logs, and their units started them.
 #[test]
 fn an_empty_cluster_is_not_taken_for_the_one_that_was_put_back() {
     let serving = cut_off(completed("3.1.20", "3.2.32"), ReplacementPhase::Joining, &NAMES);
     back(serving.clone()).plan();
     back(serving.every_etcd(|etcd| etcd.raft_index = Some(RaftIndex(8)))).refused(&["member-has-data"]);
+}
+
+#[test]
+fn a_swap_back_that_was_cut_off_after_its_last_member_gives_its_proof() {
+    let all_back = Back { is_unproved: true, ..back(healthy("3.1.20")).after_run("3.1.20", "3.2.32") };
+    assert_eq!(shape(&all_back.plan()), ["finish", "compare"]);
 }

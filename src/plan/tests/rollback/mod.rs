@@ -27,11 +27,19 @@ pub struct Back {
     last: Option<LastRun>,
     backups: BTreeMap<Version, BackupTaken>,
     asked: Asked,
+    is_unproved: bool,
     releases: Vec<ReleasePin>,
 }
 
 pub fn back(there: Situation) -> Back {
-    Back { there, last: None, backups: BTreeMap::new(), asked: Asked::default(), releases: Vec::new() }
+    Back {
+        there,
+        last: None,
+        backups: BTreeMap::new(),
+        asked: Asked::default(),
+        is_unproved: false,
+        releases: Vec::new(),
+    }
 }
 
 fn taken() -> BackupTaken {
@@ -89,7 +97,7 @@ impl Back {
             until: None,
         };
         let (runs, backups) = (self.last.as_slice(), &self.backups);
-        plan_rollback(&RollbackInput { input, runs, backups, asked: &self.asked })
+        plan_rollback(&RollbackInput { input, runs, backups, asked: &self.asked, is_unproved: self.is_unproved })
     }
 
     #[track_caller]
