@@ -55,8 +55,12 @@ skip_for_now() {
 need_root() { [[ $(id -u) == 0 ]] || skip "needs root"; }
 
 assert_eq() { [[ $1 == "$2" ]] || fail "${3:-values differ}: expected '$2', got '$1'"; }
-assert_contains() { [[ $1 == *"$2"* ]] || fail "'$2' is not in: $1"; }
-assert_not_contains() { [[ $1 != *"$2"* ]] || fail "'$2' is in: $1"; }
+# Lines may be broken anywhere between words.
+squeezed() { tr -s ' \n' ' ' <<<"$1"; }
+# has_text TEXT PART: wherever lines are broken. That depends on the length of paths, which differs from run to run.
+has_text() { [[ $1 == *"$2"* || $(squeezed "$1") == *"$2"* ]]; }
+assert_contains() { has_text "$1" "$2" || fail "'$2' is not in: $1"; }
+assert_not_contains() { ! has_text "$1" "$2" || fail "'$2' is in: $1"; }
 assert_file() { [[ -e $1 ]] || fail "no file $1"; }
 assert_no_file() { [[ ! -e $1 ]] || fail "there is a file $1"; }
 # assert_at_most NUMBER BOUND WHAT: decimals are fine.

@@ -18,7 +18,7 @@ not_created() {
   local word host
   run_expect 1 quorate apply -auto-approve -var release=3.1.20
   assert_contains "$OUT$ERR" "Nothing was changed."
-  for word in "$@"; do assert_contains "$(squeezed "$OUT$ERR")" "$word"; done
+  for word in "$@"; do assert_contains "$OUT$ERR" "$word"; done
   for host in h1 h3; do
     run_expect 0 on_host "$host" 'test ! -e /etc/systemd/system/etcd.service && test ! -e /var/lib/etcd'
   done
@@ -39,7 +39,7 @@ something_is_there() {
   on_host h2 systemctl stop kv.service
   not_created "h2" "/etc/systemd/system/kv.service, which starts an etcd" "member data in /var/lib/docker/volumes/infra_etcd/_data"
   run_expect 1 quorate apply "$WORK/new.plan"
-  assert_contains "$(squeezed "$OUT$ERR")" "/etc/systemd/system/kv.service, which starts an etcd"
+  assert_contains "$OUT$ERR" "/etc/systemd/system/kv.service, which starts an etcd"
   "$TESTS/lab/remove-etcd"
   say "data of a member is on h2, and no unit"
   on_host h2 'mkdir -p /var/lib/etcd/member/snap /var/lib/etcd/member/wal && echo x >/var/lib/etcd/member/snap/db'
@@ -135,7 +135,7 @@ mended() {
   cp "$SPEC/cluster.hcl" "$WORK/right.hcl"
   sed -i 's/snapshot-count = 5000/snapshot-count = 5000, cipher-suites = "AES"/' "$SPEC/cluster.hcl"
   run_expect 1 quorate apply -auto-approve -var release=3.5.33
-  assert_contains "$(squeezed "$OUT")" 'unexpected TLS cipher suite'
+  assert_contains "$OUT" 'unexpected TLS cipher suite'
   cp "$WORK/right.hcl" "$SPEC/cluster.hcl"
   apply 3.5.33
 }

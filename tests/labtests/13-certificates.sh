@@ -54,7 +54,7 @@ say "a saved plan, and other certificates since"
 run_expect 2 quorate plan -detailed-exitcode -var release=$to "-out=$WORK/saved"
 spoil h1 "cp server.crt peer.crt && cp server.key peer.key"
 run_expect 1 quorate apply "$WORK/saved"
-assert_contains "$(squeezed "$OUT$ERR")" "h1: certificates and keys was sha256"
+assert_contains "$OUT$ERR" "h1: certificates and keys was sha256"
 mend h1
 
 say "a label that is not the name that etcd knows"

@@ -28,7 +28,7 @@ use_lab_spec back adopt-all 'user = "deploy"' 'become = "sudo"' 'data_dir = "/sr
 apply 3.2.32
 "${IN_NET[@]}" curl -fsS -m 5 -o /dev/null "${CURL_TLS[@]}" -X PUT -d value=late "$(lab_endpoint h1)/v2/keys/data/late"
 run_expect 1 quorate rollback -auto-approve -var release=3.2.32
-assert_contains "$(squeezed "$OUT")" " rollback -var release=3.2.32 -points -to=3.1.20"
+assert_contains "$OUT" " rollback -var release=3.2.32 -points -to=3.1.20"
 
 # faults: C1
 say "killed when h1 has its old data again"

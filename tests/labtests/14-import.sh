@@ -18,8 +18,8 @@ imported() {
   mkdir "$WORK/$name"
   each_lab_host units before
   run_expect 0 "${IN_NET[@]}" "$QUORATE" "-chdir=$WORK/$name" import "-ssh-config=$LAB_DIR/ssh_config" "-name=$name" "${options[@]}"
-  assert_contains "$(squeezed "$OUT")" "cluster $name, 3 members at $version: h1, h2 and h3."
-  assert_contains "$(squeezed "$OUT")" "nothing to do"
+  assert_contains "$OUT" "cluster $name, 3 members at $version: h1, h2 and h3."
+  assert_contains "$OUT" "nothing to do"
   cat "$WORK/$name/cluster.hcl"
   run_expect 0 "${IN_NET[@]}" "$QUORATE" "-chdir=$WORK/$name" plan -detailed-exitcode
   assert_contains "$OUT" "No changes."
@@ -57,7 +57,7 @@ started_again() {
   on_host h3 systemctl daemon-reload
   for host in h1 h2 h3; do on_host "$host" systemctl stop "$(unit_of "$host")"; done
   run_expect 2 "${IN_NET[@]}" "$QUORATE" "-chdir=$WORK/$1" status
-  assert_contains "$(squeezed "$OUT")" "it was told to stop"
+  assert_contains "$OUT" "it was told to stop"
   run_expect 0 "${IN_NET[@]}" "$QUORATE" "-chdir=$WORK/$1" apply -auto-approve
   run_expect 0 "${IN_NET[@]}" "$QUORATE" "-chdir=$WORK/$1" status
 }
@@ -79,13 +79,13 @@ upgraded() {
   local host lock
   # One host was named; all of them say the same.
   run_expect 0 "${IN_NET[@]}" "$QUORATE" import "-ssh-config=$LAB_DIR/ssh_config" -out=- 10.77.0.11 10.77.0.12 10.77.0.13
-  for host in h1 h2 h3; do assert_contains "$(squeezed "$OUT")" "unit = \"$(unit_of "$host")\""; done
+  for host in h1 h2 h3; do assert_contains "$OUT" "unit = \"$(unit_of "$host")\""; done
   lock=/run/quorate/$(unit_of h2).lock
   sed -i 's/^\( *version *= *\)"[^"]*"/\1"3.5.33"/' "$WORK/$1/cluster.hcl"
   on_host h2 "systemd-run --quiet --unit=holder flock $lock sleep 600"
   wait_for 10 "$lock is held" on_host h2 "! flock -n $lock true"
   run_expect 1 "${IN_NET[@]}" "$QUORATE" "-chdir=$WORK/$1" apply -auto-approve
-  assert_contains "$(squeezed "$ERR")" "$lock"
+  assert_contains "$ERR" "$lock"
   on_host h2 systemctl stop holder
   run_expect 0 "${IN_NET[@]}" "$QUORATE" "-chdir=$WORK/$1" apply -auto-approve
   run_expect 0 "${IN_NET[@]}" "$QUORATE" "-chdir=$WORK/$1" plan -detailed-exitcode

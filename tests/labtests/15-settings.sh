@@ -57,12 +57,12 @@ say "refused, with the change that would do"
 run_expect 1 quorate plan -var release=3.5.33
 for word in "--debug is set as an argument of h1" "--log-output is set as an argument of h2" "+++ $unit" "+++ $drop_in" \
   "+++ $environment"; do
-  assert_contains "$(squeezed "$OUT$ERR")" "$word"
+  assert_contains "$OUT$ERR" "$word"
 done
 
 say "rewritten, and back"
 run_expect 0 quorate apply -auto-approve -var release=3.5.33 -var settings_policy=rewrite -var hold_before=no-return
-assert_contains "$(squeezed "$OUT")" "the spec says hold_before"
+assert_contains "$OUT" "the spec says hold_before"
 run_expect 0 quorate rollback -auto-approve -var release=3.5.33 -var settings_policy=rewrite
 assert_eq "$(files)" "$before" "the files after the rollback"
 

@@ -37,7 +37,7 @@ say "refused, with the change that would do"
 run_expect 1 quorate plan -var release=3.4.23
 # shellcheck disable=SC2016 # as it stands in the unit
 for word in option-in-one-place "name is set both as an argument" "+++ $drop_in" '+ExecStart=/bin/bash -c "GOMAXPROCS=$(nproc) /usr/bin/etcd"'; do
-  assert_contains "$(squeezed "$OUT$ERR")" "$word"
+  assert_contains "$OUT$ERR" "$word"
 done
 
 say "rewritten, and back"

@@ -14,8 +14,8 @@ file=$(on_host h1 systemctl show -P EnvironmentFiles etcd.service </dev/null | c
 on_host h1 "echo ETCD_OPTS=--foo >>$file && echo ETCD_MAX_WALS=abc >>$file && systemctl restart etcd.service" </dev/null
 use_lab_spec variables adopt 'soak = "0s"' 'verify = "hash"'
 run_expect 1 "${IN_NET[@]}" "$QUORATE" -chdir="$SPEC" apply -auto-approve -var release=3.3.27
-assert_contains "$(squeezed "$OUT$ERR")" "h1: etcd 3.3.27 would exit with"
-assert_contains "$(squeezed "$OUT$ERR")" "max-wals"
+assert_contains "$OUT$ERR" "h1: etcd 3.3.27 would exit with"
+assert_contains "$OUT$ERR" "max-wals"
 assert_eq "$(jq -r 'select(.entry == "intent" and .effect.operation.type == "stop") | .effect.member' "$(journal)")" "" "members stopped"
 on_host h1 "sed -i /MAX_WALS/d $file && systemctl restart etcd.service" </dev/null
 run_expect 0 "${IN_NET[@]}" "$QUORATE" -chdir="$SPEC" apply -auto-approve -var release=3.3.27

@@ -21,7 +21,7 @@ from_other() { SPEC=$OTHER "$@"; }
 refused_by_lock() {
   run_expect 1 quorate apply -auto-approve -var release=3.2.32
   for word in "somebody else is at work on this host (/run/quorate/etcd.service.lock)" "process $CONTROLLER" "since 20"; do
-    assert_contains "$(squeezed "$ERR")" "$word"
+    assert_contains "$ERR" "$word"
   done
 }
 locks() { each_lab_host lock_on; }

@@ -34,7 +34,7 @@ RULES
 said_by_plan() {
   local word
   run_expect 1 quorate plan -var release=3.2.32
-  for word in "$@"; do assert_contains "$(squeezed "$OUT$ERR")" "$word"; done
+  for word in "$@"; do assert_contains "$OUT$ERR" "$word"; done
 }
 
 # faults: N3 N5

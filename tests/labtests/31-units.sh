@@ -19,7 +19,7 @@ nothing_was_started() { assert_eq "$(each_lab_host unit_started)" "$started" "st
 refused_on_host() {
   local word
   run_expect 1 quorate apply -auto-approve -var release=3.2.32
-  for word in "$@"; do assert_contains "$(squeezed "$OUT$ERR")" "$word"; done
+  for word in "$@"; do assert_contains "$OUT$ERR" "$word"; done
   nothing_was_started "$*"
 }
 
@@ -102,7 +102,7 @@ out_of_memory() {
   # systemd tells it by cgroups of version 2; by those of version 1 it sees a signal.
   grep -qE "killed by the kernel: out of memory|by the kernel for want of memory" <<<"$(squeezed "$OUT")" ||
     fail "the reason is not named: $OUT"
-  assert_contains "$(squeezed "$OUT")" "$host runs its old binary again"
+  assert_contains "$OUT" "$host runs its old binary again"
   assert_eq "$(version_of "$host")" 3.1.20 "version of $host"
   for host in h1 h2 h3; do "$TESTS/lab/power" "$host" memory 8000; done
   wait_for 30 "all are healthy" all_healthy
@@ -118,9 +118,9 @@ a_start_that_fails() {
   run_expect 1 quorate apply -auto-approve -var release=3.2.32
   JOURNAL=$(journal)
   host_down=$(stopped_members)
-  assert_contains "$(squeezed "$OUT")" "the mount is missing"
+  assert_contains "$OUT" "the mount is missing"
   assert_eq "$(wc -w <<<"$host_down")" 1 "members stopped: $host_down"
-  assert_contains "$(squeezed "$OUT")" " apply -var release=3.2.32"
+  assert_contains "$OUT" " apply -var release=3.2.32"
   for host in h1 h2 h3; do
     on_host "$host" 'rm /etc/systemd/system/etcd.service.d/pre.conf && systemctl daemon-reload'
   done
@@ -128,8 +128,8 @@ a_start_that_fails() {
   if [[ $host_down == h2 ]]; then
     on_host h2 'systemctl stop etcd.service'
     run_expect 1 quorate plan -var release=3.2.32
-    assert_contains "$(squeezed "$OUT$ERR")" "the member's options cannot be seen"
-    assert_contains "$(squeezed "$OUT$ERR")" "systemctl start etcd.service"
+    assert_contains "$OUT$ERR" "the member's options cannot be seen"
+    assert_contains "$OUT$ERR" "systemctl start etcd.service"
     on_host h2 'systemctl reset-failed etcd.service; systemctl start etcd.service'
   fi
 }

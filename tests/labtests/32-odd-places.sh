@@ -49,11 +49,11 @@ both_run() {
   wait_for 30 "what needs etcd runs on $1" on_host "$1" 'systemctl is-active needs-etcd.service && systemctl is-active needs-that.service'
 }
 run_expect 2 quorate plan -detailed-exitcode -var release=3.2.32
-assert_contains "$(squeezed "$OUT")" \
+assert_contains "$OUT" \
   "h1, h2 and h3: needs-etcd.service, needs-that.service go down with etcd.service, and are started again after it"
 if grep -F "copy its data (0 B" <<<"$OUT"; then fail "what a link leads to has no size"; fi
 run_expect 1 quorate apply -auto-approve -var release=3.2.32
-assert_contains "$(squeezed "$OUT$ERR")" "E | odd: not on this host"
+assert_contains "$OUT$ERR" "E | odd: not on this host"
 lab_at_version 3.1.20
 
 for host in h1 h2 h3; do on_host "$host" rm /etc/no-3.2; done
@@ -63,11 +63,11 @@ run_expect 0 quorate plan -var release=3.2.32
 source=$(grep -oE 'backup +from h[123]' <<<"$OUT" | head -n 1)
 on_host "${source##* }" mount -t tmpfs -o size=200M none /srv/data
 run_expect 1 quorate apply -auto-approve -var release=3.2.32
-assert_contains "$(squeezed "$OUT$ERR")" "it cannot read its database file"
+assert_contains "$OUT$ERR" "it cannot read its database file"
 for host in h1 h2 h3; do on_host "$host" mountpoint -q /srv/data || on_host "$host" mount -t tmpfs -o size=200M none /srv/data; done
 on_host "${source##* }" umount /srv/data
 run_expect 1 quorate apply -auto-approve -var release=3.2.32
-assert_contains "$(squeezed "$OUT$ERR")" "there is no member data in /var/lib/etcd any more, though its member runs; it was not stopped"
+assert_contains "$OUT$ERR" "there is no member data in /var/lib/etcd any more, though its member runs; it was not stopped"
 for host in h1 h2 h3; do on_host "$host" "! mountpoint -q /srv/data || umount /srv/data"; done
 lab_at_version 3.1.20
 
@@ -76,7 +76,7 @@ for host in h1 h2 h3; do
   on_host "$host" 'systemd-run -q --unit=dog sh -c "while sleep 0.02; do systemctl is-active -q etcd.service || systemctl start etcd.service; done"'
 done
 run_expect 1 quorate apply -auto-approve -var release=3.2.32
-assert_contains "$(squeezed "$OUT$ERR")" "find out who started it (a watchdog"
+assert_contains "$OUT$ERR" "find out who started it (a watchdog"
 for host in h1 h2 h3; do
   on_host "$host" systemctl stop dog.service
   both_run "$host"
@@ -89,7 +89,7 @@ on_host h2 'printf "[Unit]\nRequires=etcd.service\n[Service]\nType=notify\nTimeo
 
 say "it is let in"
 run_expect 0 quorate apply -auto-approve -var release=3.2.32
-assert_contains "$(squeezed "$OUT")" "odd: nobody expects this"
+assert_contains "$OUT" "odd: nobody expects this"
 lab_at_version 3.2.32
 
 for host in h1 h2 h3; do both_run "$host"; done
@@ -101,10 +101,10 @@ run_expect 0 quorate drift -var release=3.2.32
 on_host h3 'mkdir /etc/systemd/system/etcd.service.d && printf "[Service]\nUser=nosuch\n" >/etc/systemd/system/etcd.service.d/x.conf'
 on_host h1 "sed -i s/LimitNOFILE=.*/LimitNOFILE=1024/ /etc/systemd/system/etcd.service && systemctl daemon-reload"
 run_expect 2 quorate drift -var release=3.2.32
-assert_contains "$(squeezed "$OUT")" "h1 on 10.77.0.11: unit-unchanged (warning)"
-assert_contains "$(squeezed "$OUT")" "h3 on 10.77.0.13: unit-reloaded"
+assert_contains "$OUT" "h1 on 10.77.0.11: unit-unchanged (warning)"
+assert_contains "$OUT" "h3 on 10.77.0.13: unit-reloaded"
 # shellcheck disable=SC2016 # a name that systemd tells in quotes
 on_host h3 'cd /etc/systemd/system/etcd.service.d && mv x.conf /etc/x && ln -s /etc/x "a b\$.conf" && systemctl daemon-reload'
 run_expect 2 quorate drift -var release=3.2.32
-assert_contains "$(squeezed "$OUT")" "h3 on 10.77.0.13: unit-unchanged"
-assert_not_contains "$(squeezed "$OUT")" ": unit-reloaded"
+assert_contains "$OUT" "h3 on 10.77.0.13: unit-unchanged"
+assert_not_contains "$OUT" ": unit-reloaded"

@@ -73,8 +73,8 @@ stale() {
   local before
   before=$(running)
   run_expect 1 quorate apply "$WORK/saved"
-  assert_contains "$(squeezed "$OUT$ERR")" "made for another state of the cluster"
-  assert_contains "$(squeezed "$OUT$ERR")" "$1"
+  assert_contains "$OUT$ERR" "made for another state of the cluster"
+  assert_contains "$OUT$ERR" "$1"
   assert_eq "$(running)" "$before" "processes after a refusal"
 }
 

@@ -23,7 +23,7 @@ has_large_snapshot() { [[ $(snapshot_bytes "$1") -gt $((50 * 1024 * 1024)) ]]; }
 use_process_spec large 'v2_settle = "3s"' 'settings = { snapshot-count = "150" }'
 apply 2.1.1
 run_expect 2 quorate plan -detailed-exitcode -var release=2.2.5
-assert_not_contains "$(squeezed "$OUT")" "settle"
+assert_not_contains "$OUT" "settle"
 fill
 # Small ones, until there is a raft snapshot of all this; not so many that the large ones leave the history.
 for i in {1..160}; do curl -fsS -m 20 -o /dev/null -X PUT -d "value=$i" "$(endpoint m1)/v2/keys/small"; done
@@ -34,7 +34,7 @@ for member in m1 m2 m3; do wait_for 60 "$member is healthy" answers "$member"; d
 say "plan"
 run_expect 2 quorate plan -detailed-exitcode -var release=2.2.5
 cp "$WORK/OUT" "$WORK/plan.txt"
-assert_contains "$(squeezed "$OUT")" "v2 data"
+assert_contains "$OUT" "v2 data"
 run_expect 2 quorate plan -detailed-exitcode -json -var release=2.2.5
 gates=$(jq -c 'select(.type == "plan") | [.plan.rungs[].steps[].after[] | select(.type == "v2-settle") | .span]' "$WORK/OUT")
 assert_eq "$gates" '["3s","3s","3s"]' "settle gates"

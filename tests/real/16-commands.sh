@@ -31,7 +31,7 @@ backups_of_3_1() {
   assert_file "$BACKUP/v2.tar.gz"
   # Text says where it is.
   run_expect 0 quorate backup -var release=3.1.20
-  assert_contains "$(squeezed "$OUT")" "$SPEC/.quorate/backups/"
+  assert_contains "$OUT" "$SPEC/.quorate/backups/"
 }
 
 backups_of_2_1() {

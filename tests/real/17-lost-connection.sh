@@ -36,7 +36,7 @@ bad_release "$WORK/bad" EVERYWHERE=0 HANGS=0
 begin put-back -var release=3.2.32 -var "releases=$WORK/bad"
 end_sessions
 run_ended 1
-assert_contains "$(squeezed "$(cat "$WORK/run")")" "runs its old binary again"
+assert_contains "$(cat "$WORK/run")" "runs its old binary again"
 for member in m1 m2 m3; do
   assert_contains "$(curl -fsS -m 2 "$(endpoint "$member")/version")" '"etcdserver":"3.1.20"'
 done
@@ -45,8 +45,8 @@ say "cut right after a stop"
 begin stop -var release=3.2.32
 end_sessions
 run_ended 1
-assert_contains "$(squeezed "$(cat "$WORK/run")")" "lock on"
-assert_contains "$(squeezed "$(cat "$WORK/run")")" " apply -var release=3.2.32"
+assert_contains "$(cat "$WORK/run")" "lock on"
+assert_contains "$(cat "$WORK/run")" " apply -var release=3.2.32"
 assert_eq "$(jq -c 'select(.entry == "lock-lost")' "$(journal)" | wc -l)" 1 "entries of a lost lock"
 for member in m1 m2 m3; do
   assert_contains "$(curl -fsS -m 2 "$(endpoint "$member")/health")" true
@@ -57,8 +57,8 @@ say "a host that stays away while a member is down"
 begin copy-data-dir -var release=3.2.32
 "$TESTS/sshd/stop" "$WORK/sshd"
 run_ended 1
-assert_contains "$(squeezed "$(cat "$WORK/run")")" "it could not be made again"
-assert_contains "$(squeezed "$(cat "$WORK/run")")" "once its host can be reached"
+assert_contains "$(cat "$WORK/run")" "it could not be made again"
+assert_contains "$(cat "$WORK/run")" "once its host can be reached"
 "$TESTS/sshd/start" "$WORK/sshd" m1 m2 m3
 
 say "once the host is back, the same command finishes"

@@ -66,7 +66,7 @@ put_data_v3
 held=$(data_v3)
 for member in m1 m2 m3; do end_by_hand "$member" KILL; done
 run_expect 2 quorate plan -detailed-exitcode -var release=3.2.32
-assert_contains "$(squeezed "$OUT")" "members-of-two-minors"
+assert_contains "$OUT" "members-of-two-minors"
 run_expect 0 quorate apply -auto-approve -var release=3.2.32
 serves m1 3.2.32 || fail "m1 was not started as it was"
 serves m2 3.1.20 || fail "m2 was not started as it was"
@@ -81,7 +81,7 @@ put_data_v3
 held=$(data_v3)
 rm -rf "$SPEC/members/.quorate"
 apply 3.1.20
-assert_contains "$(squeezed "$APPLIED")" "no etcd 3.1.20 was kept there"
+assert_contains "$APPLIED" "no etcd 3.1.20 was kept there"
 for member in m1 m2 m3; do serves "$member" 3.1.20 || fail "$member is not at 3.1.20"; done
 assert_eq "$(data_v3)" "$held" "data"
 "$TESTS/cluster/stop" "$SPEC"

@@ -36,7 +36,7 @@ starts_both() {
     "start-together ${DOWN[*]}" "the first step"
   assert_eq "$(jq -r '.plan.summary.leader' "$WORK/OUT")" null "the leader of a cluster without quorum"
   run_expect 2 quorate plan -detailed-exitcode -var "release=$1"
-  assert_contains "$(squeezed "$OUT")" "${DOWN[0]} and ${DOWN[1]}: all at once"
+  assert_contains "$OUT" "${DOWN[0]} and ${DOWN[1]}: all at once"
   assert_contains "$OUT" "2 members to start"
 }
 
@@ -49,7 +49,7 @@ brought_up() {
   two_down "$version"
   starts_both "$version"
   run_expect 1 quorate backup -var "release=$version"
-  assert_contains "$(squeezed "$OUT$ERR")" "1 of 3 voters serve, and 2 are a quorum"
+  assert_contains "$OUT$ERR" "1 of 3 voters serve, and 2 are a quorum"
   before=$(pid_of "$UP")
   apply "$version"
   assert_eq "$(pid_of "$UP")" "$before" "the process of $UP, which was up"

@@ -48,9 +48,9 @@ nothing_left 3.2.32
 
 say "where nothing is to do, nobody is asked"
 run_expect 125 "$TESTS/tools/on-a-terminal" $'no\n' "$QUORATE" -chdir="$SPEC" apply -var release=3.2.32
-assert_contains "$(squeezed "$OUT")" "No changes."
+assert_contains "$OUT" "No changes."
 
 # faults: C3
 say "without a terminal"
 run_expect 1 quorate apply -var release=3.2.32
-assert_contains "$(squeezed "$ERR")" "nobody can be asked"
+assert_contains "$ERR" "nobody can be asked"

@@ -9,7 +9,7 @@
 
 plan_says() {
   run_expect 0 quorate plan -var release=3.2.32
-  assert_contains "$(squeezed "$OUT")" "$1"
+  assert_contains "$OUT" "$1"
 }
 versions() {
   local member
@@ -43,8 +43,8 @@ kill -STOP "$RUN"
 squat
 kill -CONT "$RUN"
 run_ended 1
-assert_contains "$(squeezed "$(cat "$WORK/run")")" "address already in use"
-assert_contains "$(squeezed "$(cat "$WORK/run")")" " apply -var release=3.1.20"
+assert_contains "$(cat "$WORK/run")" "address already in use"
+assert_contains "$(cat "$WORK/run")" " apply -var release=3.1.20"
 unsquat
 apply 3.1.20
 put_data_v3
@@ -55,7 +55,7 @@ rm "$SPEC/members/m2/etcd"
 for version in 3.1.20 3.2.32; do
   run_expect 1 quorate plan -var "release=$version"
   assert_contains "$OUT$ERR" "binary-on-disk"
-  assert_contains "$(squeezed "$OUT$ERR")" "cp /proc/$pid/exe $SPEC/members/m2/etcd"
+  assert_contains "$OUT$ERR" "cp /proc/$pid/exe $SPEC/members/m2/etcd"
 done
 cp "/proc/$pid/exe" "$SPEC/members/m2/etcd"
 nothing_left 3.1.20

@@ -21,7 +21,7 @@ refused_by_lock() {
   local word
   run_expect 1 quorate apply -auto-approve -var release=3.2.32
   for word in "$(id -un)" "$(cat /proc/sys/kernel/hostname)" "process $RUN" "since 20" "quorate apply" "do:" "$@"; do
-    assert_contains "$(squeezed "$ERR")" "$word"
+    assert_contains "$ERR" "$word"
   done
 }
 
@@ -42,7 +42,7 @@ a_second_apply() {
   run_expect 1 quorate backup -var release=3.2.32
   assert_contains "$ERR" "the state is in use"
   run_expect 1 quorate unlock -var release=3.2.32
-  assert_contains "$(squeezed "$ERR")" "the holder of the lock lives"
+  assert_contains "$ERR" "the holder of the lock lives"
   # Who only looks needs no lock.
   run_expect 0 quorate runs -var release=3.2.32
   assert_contains "$OUT" "goes on right now"
@@ -62,13 +62,13 @@ after_kill() {
   assert_contains "$OUT" "Done in"
   assert_eq "$(find "$SPEC/members/.quorate" -name '*.lock*' | wc -l)" 0 "locks left on the host"
   run_expect 0 quorate runs show "$dead" -var release=3.2.32
-  assert_contains "$(squeezed "$OUT")" "Ended without a word"
+  assert_contains "$OUT" "Ended without a word"
   run_expect 0 quorate runs show -json "$dead" -var release=3.2.32
   assert_eq "$(json "$WORK/OUT" '.run.state')" died "state of the killed run"
   assert_eq "$(json "$WORK/OUT" '.journal[0].entry')" run-started "its first line"
   # Who takes over the state is told of whom.
   run_expect 0 quorate apply -auto-approve -var release=3.2.32
-  assert_contains "$(squeezed "$ERR")" "ended without giving the state back"
+  assert_contains "$ERR" "ended without giving the state back"
 }
 
 records_of_others() {
@@ -79,11 +79,11 @@ records_of_others() {
   run_ended 137
   jq -c '.controller = "ops-elsewhere"' <<<"$record" >"$SPEC/.quorate/lock"
   run_expect 1 quorate apply -auto-approve -var release=3.2.32
-  assert_contains "$(squeezed "$ERR")" "ops-elsewhere"
-  assert_contains "$(squeezed "$ERR")" "quorate -chdir=$SPEC unlock"
+  assert_contains "$ERR" "ops-elsewhere"
+  assert_contains "$ERR" "quorate -chdir=$SPEC unlock"
   run_expect 1 quorate unlock -var release=3.2.32
-  assert_contains "$(squeezed "$OUT")" "who $(id -un) on ops-elsewhere"
-  assert_contains "$(squeezed "$ERR")" "quorate -chdir=$SPEC unlock -force"
+  assert_contains "$OUT" "who $(id -un) on ops-elsewhere"
+  assert_contains "$ERR" "quorate -chdir=$SPEC unlock -force"
   run_expect 0 quorate unlock -force -json -var release=3.2.32
   assert_eq "$(json "$WORK/OUT" '[.state, .unlocked] | @csv')" '"left",true' "unlock -json"
   run_expect 0 quorate unlock -var release=3.2.32
@@ -107,7 +107,7 @@ a_lost_lock() {
   until_a_stop
   wait_for 10 "somebody holds the lock, and is killed" kill_holder
   run_ended 1
-  assert_contains "$(squeezed "$(cat "$WORK/run")")" "is lost"
+  assert_contains "$(cat "$WORK/run")" "is lost"
   assert_eq "$(jq -r 'select(.entry == "lock-lost") | .entry' "$(journal)")" lock-lost "the journal's entry"
   # One member was in hand, and is up again; no other was stopped.
   assert_eq "$(jq -r 'select(.entry == "outcome" and .effect.operation.type == "stop") | .effect.member' "$(journal)" | wc -l)" 1 \

@@ -29,7 +29,7 @@ backups_are_kept_and_pruned() {
   assert_eq "$(json "$WORK/OUT" ".backups[] | select(.id == \"$upgrade\") | .needed")" \
     "the way back of the last run that changed the cluster" "why it stays"
   q 0 backup list
-  assert_contains "$(squeezed "$OUT")" "stays the way back of the last run"
+  assert_contains "$OUT" "stays the way back of the last run"
   q 0 backup prune -dry-run
   assert_contains "$OUT" "Nothing to prune."
   sed -i 's/^    keep = 2/    keep = 1/' "$SPEC/cluster.hcl"
@@ -50,11 +50,11 @@ backups_are_kept_and_pruned() {
   # Cut short it is still that backup, and says what is wrong with it.
   truncate -s -10 "$victim"
   q 1 backup verify "$upgrade"
-  assert_contains "$(squeezed "$OUT")" "damaged"
+  assert_contains "$OUT" "damaged"
   q 1 restore "$upgrade" -auto-approve
-  assert_contains "$(squeezed "$ERR")" "damaged"
+  assert_contains "$ERR" "damaged"
   q 1 backup verify 20260101T000000Z-none
-  assert_contains "$(squeezed "$ERR")" "quorate -chdir=$SPEC backup list"
+  assert_contains "$ERR" "quorate -chdir=$SPEC backup list"
   UPGRADE=$upgrade
 }
 
@@ -62,22 +62,22 @@ backups_are_kept_and_pruned() {
 runs_are_told() {
   local journal=$SPEC/.quorate/runs/$UPGRADE/journal.jsonl lines copy
   q 0 runs
-  assert_contains "$(squeezed "$OUT")" "3.1.20 to 3.2.32, by $(id -un) on $(cat /proc/sys/kernel/hostname)"
+  assert_contains "$OUT" "3.1.20 to 3.2.32, by $(id -un) on $(cat /proc/sys/kernel/hostname)"
   q 0 runs show "$UPGRADE"
   for word in "Run $UPGRADE of cluster test: 3.1.20 to 3.2.32" "rollback point" "Done in" "verified:"; do
-    assert_contains "$(squeezed "$OUT")" "$word"
+    assert_contains "$OUT" "$word"
   done
   q 0 runs show "$UPGRADE" -json
   assert_eq "$(json "$WORK/OUT" '[.type, .run.state, .run.ending.ending, .summary.steps[-1].done] | @csv')" \
     '"run","ended","succeeded",true' "runs show -json"
   q 1 runs show 20260101T000000Z-none
-  assert_contains "$(squeezed "$ERR")" "quorate -chdir=$SPEC runs"
+  assert_contains "$ERR" "quorate -chdir=$SPEC runs"
   # Torn, by a crash: read without it, and cut off by the next one who holds the lock.
   lines=$(wc -l <"$journal")
   cp "$journal" "$WORK/whole"
   truncate -s -9 "$journal"
   q 0 runs show "$UPGRADE"
-  assert_contains "$(squeezed "$OUT")" "cut short by a crash"
+  assert_contains "$OUT" "cut short by a crash"
   nothing_left 3.2.32
   [[ -n $(tail -c 1 "$journal") ]] || fail "plan has changed a journal"
   q 0 apply -auto-approve
@@ -85,17 +85,17 @@ runs_are_told() {
   # Garbage in the middle, a newer format, a copied folder: the place is named.
   sed '3s/.*/}{/' "$WORK/whole" >"$journal"
   q 1 runs show "$UPGRADE"
-  assert_contains "$(squeezed "$ERR")" "journal.jsonl:3:"
+  assert_contains "$ERR" "journal.jsonl:3:"
   q 0 runs
-  assert_contains "$(squeezed "$OUT")" "cannot be read"
+  assert_contains "$OUT" "cannot be read"
   sed '4s/"format":1/"format":7/' "$WORK/whole" >"$journal"
   q 1 runs show "$UPGRADE"
-  assert_contains "$(squeezed "$ERR")" "journal.jsonl:4: journal format 7"
+  assert_contains "$ERR" "journal.jsonl:4: journal format 7"
   cp "$WORK/whole" "$journal"
   copy=20991231T235959Z-00000000
   cp -a "$SPEC/.quorate/runs/$UPGRADE" "$SPEC/.quorate/runs/$copy"
   q 1 runs show "$copy"
-  assert_contains "$(squeezed "$ERR")" "this folder is a copy"
+  assert_contains "$ERR" "this folder is a copy"
   # None of that keeps anybody from working.
   q 0 apply -auto-approve
   rm -r "$SPEC/.quorate/runs/$copy"
@@ -131,9 +131,9 @@ leftovers_go() {
   echo data | tee "$WORK/precious/x" >"$data.bak/x"
   ln -s "$WORK/precious" "$data.quorate-20260101T000000Z-aa-v3.1.20"
   q 1 clean
-  assert_contains "$(squeezed "$ERR")" "quorate -chdir=$SPEC clean -auto-approve"
+  assert_contains "$ERR" "quorate -chdir=$SPEC clean -auto-approve"
   q 0 clean -dry-run
-  assert_contains "$(squeezed "$OUT")" "the way back of the last run"
+  assert_contains "$OUT" "the way back of the last run"
   assert_file "$store/3.0.17"
   q 0 clean -auto-approve
   for gone in "$store/3.0.17" "$data.part.quorate-x-v3.1.20" "$store/3.2.32/etcd.part-0123" "$SPEC/members/m1/.etcd.quorate-new" \
@@ -155,7 +155,7 @@ leftovers_go() {
   assert_eq "$(members)" "$before" "members after clean"
   another_cluster_in_the_folder
   q 0 clean -dry-run
-  assert_contains "$(squeezed "$OUT")" "Nothing to remove."
+  assert_contains "$OUT" "Nothing to remove."
   end_process "$sleeper"
 }
 
@@ -167,7 +167,7 @@ another_cluster_in_the_folder() {
   "$other/etcd" 600 &
   on_exit end_process $!
   q 0 clean -auto-approve
-  assert_contains "$(squeezed "$OUT")" "another etcd on this host may need it"
+  assert_contains "$OUT" "another etcd on this host may need it"
   end_process $!
   q 0 clean -auto-approve
   assert_no_file "$SPEC/members/.quorate/3.0.17"
@@ -191,8 +191,8 @@ full_disk() {
   before=$(running)
   fill "$state"
   run_expect 1 quorate apply "$WORK/full.plan"
-  assert_contains "$(squeezed "$ERR")" "No space left on device"
-  assert_contains "$(squeezed "$ERR")" "do: make the state directory writable"
+  assert_contains "$ERR" "No space left on device"
+  assert_contains "$ERR" "do: make the state directory writable"
   assert_eq "$(running)" "$before" "processes after a refusal"
   rm "$state/fill"
   # Room for a whole run is set aside when it begins: a disk that fills up after that stops nothing.

@@ -103,7 +103,7 @@ said undeclared_create 0 quorate apply -auto-approve -var release=3.1.20 -var "p
 said undeclared_plan 0 quorate plan "-out=$WORK/said/undeclared" -var release=3.2.32 -var "pw=$PLAIN"
 said undeclared_json 0 quorate plan -json -var release=3.2.32 -var "pw=$PLAIN"
 said undeclared_apply 0 quorate apply "$WORK/said/undeclared" -var release=3.2.32 -var "pw=$PLAIN"
-assert_contains "$(squeezed "$(cat "$WORK/said/undeclared_apply")")" "-var pw as given"
+assert_contains "$(cat "$WORK/said/undeclared_apply")" "-var pw as given"
 
 say "secrets in the environment of a member, which etcd writes into its log"
 run_expect 0 quorate rollback -auto-approve -var release=3.1.20 -var "pw=$PLAIN"

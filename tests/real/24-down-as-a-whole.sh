@@ -24,7 +24,7 @@ kill -INT "$RUN"
 run_ended 130
 for member in m1 m2 m3; do end_by_hand "$member" KILL; done
 run_expect 0 quorate apply -auto-approve -var release=3.5.33
-assert_contains "$(squeezed "$OUT")" "all are started as they are"
+assert_contains "$OUT" "all are started as they are"
 apply 3.5.33
 at_version 3.5.33
 assert_eq "$(etcdctl3 get before --print-value-only)" yes "the key of before"
@@ -32,4 +32,4 @@ assert_eq "$(etcdctl3 get before --print-value-only)" yes "the key of before"
 say "an endpoint at which nobody listens"
 port=$("$TESTS/tools/free-ports" 1)
 run_expect 1 "$QUORATE" import "http://127.0.0.1:$port"
-assert_contains "$(squeezed "$ERR")" "no etcd there serves clients on port $port"
+assert_contains "$ERR" "no etcd there serves clients on port $port"

@@ -19,7 +19,7 @@ back_and_up() {
   assert_contains "$OUT" "Nothing to roll back."
   for api in "$@"; do start_writer "w${from//./}$api" "$(endpoints)" --api "$api"; done
   run_expect 0 quorate apply -auto-approve -var "release=$to" -var hold_before=no-return
-  assert_contains "$(squeezed "$OUT")" "the spec says hold_before"
+  assert_contains "$OUT" "the spec says hold_before"
 
   # A member that is on the new binary and down goes first.
   done_first=$(jq -r 'select(.entry == "intent" and .effect.operation.type == "stop") | .effect.member' "$(journal)" | sed -n 1p)
@@ -27,7 +27,7 @@ back_and_up() {
   wait_for 30 "a leader without $done_first" rollback_is_planned
   run_expect 0 quorate rollback -auto-approve -var "release=$to"
   note_done
-  assert_contains "$(squeezed "$OUT")" "$done_first: down now, $to -> $from"
+  assert_contains "$OUT" "$done_first: down now, $to -> $from"
   assert_contains "$OUT" "the data of 3 members is equal, every key read"
   at_version "$from"
   for api in "$@"; do

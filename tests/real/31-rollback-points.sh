@@ -21,9 +21,9 @@ up_and_back() {
   # Later writes, which will be gone, on members of the new version.
   wait_for 20 "some writes after completion" written_since "$stopped"
   run_expect 1 quorate rollback -auto-approve -var "release=$to"
-  assert_contains "$(squeezed "$OUT")" " rollback -var release=$to -points -to=$from"
-  assert_contains "$(squeezed "$OUT")" "declare version = \"$from\" in the spec, then: "
-  assert_contains "$(squeezed "$OUT")" " restore -var release=$from "
+  assert_contains "$OUT" " rollback -var release=$to -points -to=$from"
+  assert_contains "$OUT" "declare version = \"$from\" in the spec, then: "
+  assert_contains "$OUT" " restore -var release=$from "
   run_expect 1 quorate rollback -json -auto-approve -var "release=$to"
   assert_eq "$(json "$WORK/OUT" '.type, .points_missing, (.points.set.members | length), .restore.id != null' | xargs)" "rollback-choices [] 3 true"
   run_expect 0 quorate rollback -points -auto-approve -var "release=$to"
@@ -79,17 +79,17 @@ cycles() {
   run_expect 0 quorate apply -auto-approve -var "release=$2"
   rm -rf "$SPEC/.quorate/runs" "$SPEC/.quorate/backups"
   run_expect 1 quorate rollback -auto-approve -var "release=$2"
-  assert_contains "$(squeezed "$OUT")" "this state knows of none"
+  assert_contains "$OUT" "this state knows of none"
   # One point was run on, or is gone: then there is no such way any more.
   local point
   point=$(find "$SPEC/members/m2" -maxdepth 1 -name "data.quorate-*-v$1" | sort | tail -n 1)
   find "$SPEC/members/m2" -maxdepth 1 -name "data.quorate-*-v$1" ! -path "$point" -exec rm -r {} +
   touch "$point"/member/wal/*.wal
   run_expect 1 quorate rollback -points -to "$1" -auto-approve -var "release=$2"
-  assert_contains "$(squeezed "$OUT$ERR")" "was written to after it was taken"
+  assert_contains "$OUT$ERR" "was written to after it was taken"
   rm -r "$point" "$point.json"
   run_expect 1 quorate rollback -points -to "$1" -auto-approve -var "release=$2"
-  assert_contains "$(squeezed "$OUT$ERR")" "m2: no rollback point of $1"
+  assert_contains "$OUT$ERR" "m2: no rollback point of $1"
   at_version "$2"
   "$TESTS/cluster/stop" "$SPEC"
 }

@@ -14,7 +14,7 @@ refused_points() {
   local before
   before=$(running)
   run_expect 1 quorate rollback -points -to "${2:-3.1.20}" -auto-approve -var "release=${3:-3.2.32}"
-  assert_contains "$(squeezed "$OUT$ERR")" "$1"
+  assert_contains "$OUT$ERR" "$1"
   assert_eq "$(running)" "$before" "processes after a refusal"
 }
 

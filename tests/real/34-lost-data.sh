@@ -23,7 +23,7 @@ run_expect 0 quorate plan "-out=$WORK/start.plan" -var release=3.1.20
 say "the data of one, and a plan that was saved before"
 set_aside m1
 run_expect 1 quorate apply "$WORK/start.plan"
-assert_contains "$(squeezed "$ERR")" "m1: data in it was yes, is no"
+assert_contains "$ERR" "m1: data in it was yes, is no"
 assert_eq "$(running)" "" "processes"
 
 say "the data of all members"
@@ -91,10 +91,10 @@ run_expect 0 quorate apply -auto-approve -var release=3.2.32
 assert_contains "$OUT" "Held after"
 stop_all
 run_expect 1 quorate rollback -auto-approve -var release=3.2.32
-assert_contains "$(squeezed "$OUT$ERR")" "starts the members as they are"
+assert_contains "$OUT$ERR" "starts the members as they are"
 run_expect 0 quorate apply -auto-approve -var release=3.2.32
 assert_contains "$OUT" "cluster test is started."
-assert_contains "$(squeezed "$OUT")" "3.2.32 is declared"
+assert_contains "$OUT" "3.2.32 is declared"
 run_expect 0 quorate rollback -auto-approve -var release=3.2.32
 nothing_left 3.1.20
 assert_eq "$(data_v3)" "$written" "data"

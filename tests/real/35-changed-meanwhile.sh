@@ -12,7 +12,7 @@ stale() {
   shift
   before=$(running)
   run_expect 1 "$@"
-  assert_contains "$(squeezed "$OUT$ERR")" "$words"
+  assert_contains "$OUT$ERR" "$words"
   assert_eq "$(running)" "$before" "processes"
 }
 

@@ -28,7 +28,7 @@ killed_when_marked "${by_points[@]}"
 start_all
 wait_for 60 "clients write" put since
 run_expect 1 quorate rollback -auto-approve -var release=3.2.32
-assert_contains "$(squeezed "$OUT$ERR")" "have taken in writes since"
+assert_contains "$OUT$ERR" "have taken in writes since"
 run_expect 0 quorate rollback -cancel -auto-approve -var release=3.2.32
 nothing_left 3.2.32
 has since || fail "what was written since the rollback was cut off is gone"
@@ -46,7 +46,7 @@ run_expect 1 quorate rollback -auto-approve -var release=3.2.32
 assert_contains "$OUT$ERR" "served-meanwhile"
 run_expect 1 quorate rollback -cancel -auto-approve -var release=3.2.32
 run_expect 0 quorate rollback -points -auto-approve -var release=3.2.32
-assert_contains "$(squeezed "$OUT")" "that is lost"
+assert_contains "$OUT" "that is lost"
 at_version 3.1.20
 has before || fail "what was written before the upgrade is gone"
 
@@ -54,7 +54,7 @@ say "a saved way back, once there are newer points"
 apply 3.2.32
 put newer >/dev/null
 run_expect 1 quorate apply "$WORK/back.plan"
-assert_contains "$(squeezed "$OUT$ERR")" "rollback point"
+assert_contains "$OUT$ERR" "rollback point"
 has newer || fail "a saved plan has put back older points"
 
 say "all down, and the spec has other settings by now"

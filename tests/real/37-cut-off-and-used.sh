@@ -78,7 +78,7 @@ start_all
 wait_for 60 "clients write" put meanwhile
 kill -CONT "$RUN"
 ! wait "$RUN" || fail "members that had come up were stopped: $(tail -n 5 "$WORK/run")"
-assert_contains "$(squeezed "$(cat "$WORK/run")")" "they may have taken in writes since"
+assert_contains "$(cat "$WORK/run")" "they may have taken in writes since"
 has_all meanwhile
 "$TESTS/cluster/stop" "$SPEC"
 

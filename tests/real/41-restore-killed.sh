@@ -47,7 +47,7 @@ nothing_else_goes() {
   has_note || return 0
   run_expect 1 quorate plan -var "release=$1"
   assert_contains "$OUT$ERR" "replacement-under-way"
-  assert_contains "$(squeezed "$OUT$ERR")" "-chdir=$SPEC restore"
+  assert_contains "$OUT$ERR" "-chdir=$SPEC restore"
   run_expect 1 quorate apply -auto-approve -var "release=$1"
   run_expect 1 quorate rollback -auto-approve -var "release=$1"
   refused_while=$((refused_while + 1))

@@ -25,7 +25,7 @@ refused_restore() {
   shift
   before=$(running)
   run_expect 1 quorate restore -auto-approve "$@"
-  assert_contains "$(squeezed "$OUT$ERR")" "$word"
+  assert_contains "$OUT$ERR" "$word"
   assert_eq "$(running)" "$before" "processes after a refusal"
   assert_eq "$(find "$SPEC/members" -maxdepth 2 -name '*.quorate-*' | wc -l)" 0 "left beside the data"
 }

@@ -41,7 +41,7 @@ on_the_way_down() {
   keys=$(own_v3 m1)
   backup_now 3.5.33
   run_expect 0 quorate restore -auto-approve -var release=3.6.14 "$BACKUP"
-  assert_contains "$(squeezed "$OUT")" "remembers it"
+  assert_contains "$OUT" "remembers it"
   note_done "on the way down: "
   at_version 3.6.14
   as_of_backup "$keys" -
@@ -78,7 +78,7 @@ a_disk_that_fills_up() {
   head -c "$(($(df --output=avail -B1 "$SPEC/members/m2" | tail -n 1) - 30000000))" /dev/zero >"$SPEC/members/m2/fill"
   kill -CONT "$RUN"
   run_ended 1
-  assert_contains "$(squeezed "$(<"$WORK/run")")" "it was not stopped"
+  assert_contains "$(<"$WORK/run")" "it was not stopped"
   assert_eq "$(running | wc -l)" 3 "members that run on a full disk"
   wait_for 30 "all members answer" all_answer
   assert_eq "$(own_v3 m1)" "$keys" "keys after a restore that was not begun"

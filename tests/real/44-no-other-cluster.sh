@@ -15,7 +15,7 @@ not_begun() {
   local before
   before=$(running)
   run_expect 1 quorate "${@:2}" -auto-approve -var release=3.4.23
-  assert_contains "$(squeezed "$OUT$ERR")" "$1"
+  assert_contains "$OUT$ERR" "$1"
   assert_eq "$(running)" "$before" "processes after a refusal"
 }
 all_answer() { for member in m1 m2 m3; do wait_for 20 "$member answers" answers "$member"; done; }

@@ -150,7 +150,7 @@ replaced_by_somebody() {
   cp "$("$TESTS/fixtures/get" 3.2.32)/etcd" "$SPEC/members/$last/etcd.new"
   mv "$SPEC/members/$last/etcd.new" "$SPEC/members/$last/etcd"
   run_expect 2 quorate plan -detailed-exitcode -var release=3.2.32
-  assert_contains "$(squeezed "$OUT")" "$SPEC/members/$last/etcd is 3.2.32 by now, the process still runs 3.1.20"
+  assert_contains "$OUT" "$SPEC/members/$last/etcd is 3.2.32 by now, the process still runs 3.1.20"
   apply 3.2.32
   for member in m1 m2 m3; do assert_eq "$(version_of "$member")" 3.2.32 "version of $member"; done
 }

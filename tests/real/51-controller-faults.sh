@@ -94,7 +94,7 @@ full_disks() {
   head -c 102336K /dev/zero >"$WORK/small/fill"
   run_expect 1 quorate apply "$WORK/roomy"
   JOURNAL=$(journal)
-  assert_contains "$(squeezed "$OUT$ERR")" "No space left on device"
+  assert_contains "$OUT$ERR" "No space left on device"
   assert_eq "$(stopped_members)" "" "members stopped without a backup"
   assert_eq "$(find "$WORK/small" -type f ! -name fill | wc -l)" 0 "files that stayed of a backup that failed"
   # What is known before is refused, also for a backup alone.
@@ -110,7 +110,7 @@ full_disks() {
   run_expect 2 quorate plan -detailed-exitcode -var release=3.2.32 "-out=$WORK/saved"
   head -c 130M /dev/zero >"$SPEC/members/.quorate/fill"
   run_expect 1 quorate apply "$WORK/saved"
-  assert_contains "$(squeezed "$OUT$ERR")" "No space left on device"
+  assert_contains "$OUT$ERR" "No space left on device"
   assert_eq "$(find "$SPEC/members/.quorate" -name '*part*' -o -name 'etcd' | wc -l)" 0 "half of a transfer"
   # What is known before is refused by the plan.
   run_expect 1 quorate plan -var release=3.2.32

@@ -114,7 +114,7 @@ with_a_user() {
 
   say "imported by a user who is"
   run_expect 1 "$QUORATE" import "-process=$SPEC/members" -etcd-user=root "-out=$WORK/imported/cluster.hcl"
-  assert_contains "$(squeezed "$ERR")" "as QUORATE_VAR_etcd_password"
+  assert_contains "$ERR" "as QUORATE_VAR_etcd_password"
   export QUORATE_VAR_etcd_password=$PASSWORD
   run_expect 0 "$QUORATE" import "-process=$SPEC/members" -etcd-user=root "-out=$WORK/imported/cluster.hcl"
   run_expect 0 "$QUORATE" "-chdir=$WORK/imported" plan -detailed-exitcode
@@ -135,7 +135,7 @@ with_a_user() {
   run_expect 0 quorate apply "$WORK/said/saved" -var release=3.2.32
   keep apply
   note_done "3.2.32: "
-  assert_contains "$(squeezed "$OUT")" "trial restore"
+  assert_contains "$OUT" "trial restore"
   touch "$WORK/enough"
   wait "$writer" "$watcher"
   nothing_left 3.2.32
@@ -179,7 +179,7 @@ several_rungs() {
   # Nobody changes users meanwhile, and the spec says so.
   sed -i 's/^  rollout {/&\n    users = "frozen"/' "$SPEC/cluster.hcl"
   run_expect 0 quorate apply -auto-approve -var release=3.5.33 -var hold_before=no-return
-  assert_contains "$(squeezed "$OUT")" 'by users = "frozen"'
+  assert_contains "$OUT" 'by users = "frozen"'
   # Somebody does.
   for member in m1 m2 m3; do
     if curl -fsS -m 5 "$(endpoint "$member")/version" | grep -F 3.5.33 >/dev/null; then newer=$member; else older=$member; fi
@@ -187,7 +187,7 @@ several_rungs() {
   ETCDCTL_API=3 ETCDCTL_USER=$CTL_USER "$("$TESTS/fixtures/get" 3.5.33)/etcdctl" --endpoints "$(endpoint "$newer")" \
     user add late:secret >"$WORK/ctl-out"
   apply 3.5.33
-  assert_contains "$(squeezed "$APPLIED")" "user \"late\" has no password on $older: it was set while versions were mixed"
+  assert_contains "$APPLIED" "user \"late\" has no password on $older: it was set while versions were mixed"
   assert_eq "$(data 3.5.33)" "$before" "data"
 }
 
@@ -268,7 +268,7 @@ by_the_v2_api() {
   refused 2.2.5 let-in /v2/keys/ 'denied to user "ann"' "user grant --roles root ann"
   declare_user root
   apply 2.2.5
-  assert_contains "$(squeezed "$APPLIED")" "trial restore"
+  assert_contains "$APPLIED" "trial restore"
   apply 2.3.8
   at_version 2.3.8
   assert_eq "$(data_v2 "$url")" "$before" "v2 data"

@@ -21,7 +21,7 @@ from_3_0_to_3_5() {
 
   say "not on the way"
   run_expect 1 quorate apply -auto-approve -var release=3.5.33 -until 3.6
-  assert_contains "$(squeezed "$ERR")" "no rung of this plan leads to 3.6, only to 3.1, 3.2, 3.3, 3.4, 3.5"
+  assert_contains "$ERR" "no rung of this plan leads to 3.6, only to 3.1, 3.2, 3.3, 3.4, 3.5"
   at_version 3.0.17
 
   say "until 3.2, held before each point of no return"
@@ -37,7 +37,7 @@ from_3_0_to_3_5() {
   at_version 3.2.32
 
   run_expect 0 quorate plan -detailed-exitcode -var release=3.5.33 -until 3.2
-  assert_contains "$(squeezed "$OUT")" "No changes up to 3.2."
+  assert_contains "$OUT" "No changes up to 3.2."
   run_expect 0 quorate apply -auto-approve -var release=3.5.33 -until 3.2
 
   say "a saved plan, and Ctrl-C in its second rung"

@@ -32,8 +32,8 @@ with_own_modules() {
 # fails_without VERSION WORD: the first member ends at its start and is put back; nothing is lost, and the cause is named.
 fails_without() {
   with_own_modules run_expect 1 quorate apply -auto-approve -var "release=$1"
-  assert_contains "$(squeezed "$OUT$ERR")" "$2"
-  assert_contains "$(squeezed "$OUT$ERR")" "What to do says \`quorate explain leftover-v2-entries-${1%.*}\`"
+  assert_contains "$OUT$ERR" "$2"
+  assert_contains "$OUT$ERR" "What to do says \`quorate explain leftover-v2-entries-${1%.*}\`"
   assert_eq "$(jq -r 'select(.entry == "run-ended") | .ending.rolled_back != null' "$(journal)")" true "a member was put back"
   assert_eq "$(running | wc -l)" 3 "members that run"
 }
@@ -56,8 +56,8 @@ born_on_3_4() {
   ask_for_health
   run_expect 2 quorate plan -detailed-exitcode -var release=3.7.1
   assert_contains "$OUT" "3.4.23 -> 3.5.33 -> 3.6.14 -> 3.7.1"
-  assert_contains "$(squeezed "$OUT")" "clears leftover-v2-entries-3.6"
-  assert_contains "$(squeezed "$OUT")" "clears leftover-v2-entries-3.7"
+  assert_contains "$OUT" "clears leftover-v2-entries-3.6"
+  assert_contains "$OUT" "clears leftover-v2-entries-3.7"
   apply 3.5.33
   assert_eq "$(snapshots)" 0 "raft snapshots before the cure"
   say "3.6 without the cure"
@@ -134,8 +134,8 @@ with_v2_keys() {
   start_writer keys "$(endpoints)" --api v3
   run_expect 0 quorate apply -auto-approve -var release=3.6.14 -var settings_policy=rewrite -var v2_content=delete
   stop_writer keys
-  assert_contains "$(squeezed "$OUT")" "1 key of the v2 API (\"/left\") is in the members' data, and no API shows it"
-  assert_contains "$(squeezed "$OUT")" "1 keys of the v2 API were deleted"
+  assert_contains "$OUT" "1 key of the v2 API (\"/left\") is in the members' data, and no API shows it"
+  assert_contains "$OUT" "1 keys of the v2 API were deleted"
   at_version 3.6.14
 }
 
@@ -147,14 +147,14 @@ with_v2_keys_out_of_sight() {
   with_v2_api put_v2_beside_one_that_expires
   before=$(running)
   run_expect 1 quorate apply -auto-approve -var release=3.6.14
-  assert_contains "$(squeezed "$OUT")" "of the v2 API are in the v2 store still"
+  assert_contains "$OUT" "of the v2 API are in the v2 store still"
   assert_eq "$(running)" "$before" "processes"
-  assert_contains "$(squeezed "$OUT")" 'settings = { enable-v2 = "true" }'
+  assert_contains "$OUT" 'settings = { enable-v2 = "true" }'
   # As it says: the members serve them again, then they are given up.
   apply 3.5.33 -var settings_policy=rewrite -var 'settings={ snapshot-count = "2000", enable-v2 = "true" }'
   assert_contains "$(curl -fsS -m 5 "$(endpoint m2)/v2/keys/left")" '"value":"x"'
   run_expect 0 quorate apply -auto-approve -var release=3.6.14 -var settings_policy=rewrite -var v2_content=delete
-  assert_contains "$(squeezed "$OUT")" "1 keys of the v2 API were deleted"
+  assert_contains "$OUT" "1 keys of the v2 API were deleted"
   at_version 3.6.14
 }
 
@@ -184,7 +184,7 @@ given_up() {
   start_writer given_up "$(endpoints)" --api v3
   run_expect 0 quorate apply -auto-approve "${given[@]}"
   stop_writer given_up
-  assert_contains "$(squeezed "$OUT")" "3 keys of the v2 API were deleted"
+  assert_contains "$OUT" "3 keys of the v2 API were deleted"
   at_version 3.6.14
   run_expect 0 quorate plan -detailed-exitcode "${given[@]}"
   runs=("$SPEC"/.quorate/backups/*/manifest.json)

@@ -36,7 +36,7 @@ a_new_binary_does_not_come_up() {
   assert_eq "$(wc -l <<<"$first")" 1 "members that were stopped: $first"
   was=$(jq -r 'select(.entry == "outcome" and .effect.effect == "put-back") | .result.detail.kind' "$(journal)")
   assert_eq "$was" readded "how it was put back"
-  assert_contains "$(squeezed "$OUT")" "has joined it again with its old binary, empty"
+  assert_contains "$OUT" "has joined it again with its old binary, empty"
   set_aside "$first"
   three_members
   others=$(grep -v "/$first/etcd" <<<"$before")
@@ -54,9 +54,9 @@ two_up_and_back() {
   local before after member
   before=$(ids)
   run_expect 0 quorate plan -var release=3.0.17
-  assert_contains "$(squeezed "$OUT")" "goes back to 2.3 without its data"
+  assert_contains "$OUT" "goes back to 2.3 without its data"
   run_expect 0 quorate apply -auto-approve -var release=3.0.17 -var hold_before=no-return
-  assert_contains "$(squeezed "$OUT")" "the spec says hold_before"
+  assert_contains "$OUT" "the spec says hold_before"
   assert_eq "$(stopped | wc -l)" 2 "members that were stopped"
   run_expect 0 quorate rollback -auto-approve -var release=3.0.17
   note_done "two back: "
@@ -90,7 +90,7 @@ killed_twice() {
   assert_eq "$(wc -l <<<"$member")" 1 "members that were stopped: $member"
   killed_at outcome leave-cluster "$member"
   run_expect 2 quorate status -var release=3.0.17
-  assert_contains "$(squeezed "$OUT")" "the re-adding of $member, back to 2.3.8, is under way"
+  assert_contains "$OUT" "the re-adding of $member, back to 2.3.8, is under way"
   killed_at intent set-data-aside "$member"
   # The note says it all; what finishes it need not be what began it.
   mv "$SPEC/.quorate" "$WORK/state"
@@ -109,8 +109,8 @@ the_last_one_does_not_come_up() {
   run_expect 1 quorate apply -auto-approve -var release=3.0.17 -var "releases=$WORK/briefly"
   last=$(stopped)
   assert_eq "$(wc -l <<<"$last")" 1 "members that were stopped: $last"
-  assert_contains "$(squeezed "$OUT")" "of the other members none runs 2.3"
-  assert_contains "$(squeezed "$OUT")" "mend what keeps $last from coming up"
+  assert_contains "$OUT" "of the other members none runs 2.3"
+  assert_contains "$OUT" "mend what keeps $last from coming up"
   assert_no_file "$SPEC/members/$last/data.quorate-replacing"
   three_members
   run_expect 1 quorate rollback -auto-approve -var release=3.0.17
@@ -150,6 +150,6 @@ at_version 3.0.17
 stop_writer w
 assert_eq "$(data_v2 "$(endpoint m2)")" "$V2" "v2 data"
 run_expect 1 quorate rollback -auto-approve -var release=3.0.17
-assert_contains "$(squeezed "$OUT$ERR")" "-points"
+assert_contains "$OUT$ERR" "-points"
 say "completed, and back by the rollback points"
 points_of_all

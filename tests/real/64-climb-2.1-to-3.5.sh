@@ -26,7 +26,7 @@ backups_can_be_restored() {
     [[ -n $command ]] || continue
     read -ra command <<<"$command"
     run_expect 1 "$TESTS/tools/on-a-terminal" $'no\n' "$QUORATE" -chdir="$SPEC" "${command[@]}"
-    assert_contains "$(squeezed "$OUT")" "restore was not approved: nothing was changed"
+    assert_contains "$OUT" "restore was not approved: nothing was changed"
     number=$((number + 1))
   done
   assert_eq "$number" 8 "backups with a command"
@@ -41,7 +41,7 @@ refused 3.5.33 v2-users-set-enable-v2 "on the way from 3.3.27 to 3.4.23: 5 keys 
 run_expect 2 quorate plan -detailed-exitcode -var release=3.5.33 -var settings_policy=rewrite
 assert_contains "$OUT" "2.1.1 -> 2.2.5 -> 2.3.8 -> 3.0.17 -> 3.1.20 -> 3.2.32 -> 3.3.27 -> 3.4.23 -> 3.5.33"
 assert_contains "$OUT" "+--enable-v2=true"
-assert_contains "$(squeezed "$OUT")" "clears log-from-before-3.0"
+assert_contains "$OUT" "clears log-from-before-3.0"
 
 start_writer v2 "$(endpoints)" --api v2
 in_background apply -auto-approve -var release=3.5.33 -var settings_policy=rewrite

@@ -47,9 +47,9 @@ rewrite=(-auto-approve -var settings_policy=rewrite)
 refused_with() {
   local option
   for option in $(names "$@"); do refused "$TO" option-removed "--$option is set as an argument of m1"; break; done
-  for option in $(names "$@"); do assert_contains "$(squeezed "$ERR$OUT")" "--$option is set as an argument of m1"; done
+  for option in $(names "$@"); do assert_contains "$ERR$OUT" "--$option is set as an argument of m1"; done
   assert_contains "$OUT$ERR" "+++ $SPEC/members/m1/args"
-  assert_contains "$(squeezed "$OUT$ERR")" 'settings = "rewrite"'
+  assert_contains "$OUT$ERR" 'settings = "rewrite"'
 }
 
 # in_a_config_file MEMBER LINE...: its options stand in a file of its own, with these besides.
@@ -213,7 +213,7 @@ declared() {
   etcdctl3 put begun yes >/dev/null
   run_expect 1 quorate plan -var release=3.5.33 -var "$count"
   assert_contains "$OUT$ERR" settings-as-declared
-  assert_contains "$(squeezed "$OUT$ERR")" 'settings = "rewrite"'
+  assert_contains "$OUT$ERR" 'settings = "rewrite"'
   say "declared options"
   start_writer declared "$(endpoints)" --api v3
   run_expect 0 quorate apply "${rewrite[@]}" -var release=3.5.33 -var "$count"
@@ -229,7 +229,7 @@ declared() {
   run_expect 1 quorate apply "${rewrite[@]}" -var release=3.5.33 -var 'settings={"snapshot-count"="many"}'
   assert_eq "$(running)" "$before" "processes after a value that is none"
   run_expect 1 quorate apply "${rewrite[@]}" -var release=3.5.33 -var 'settings={"snapshot-count"="5000","log-outputs"="/nowhere/log"}'
-  assert_contains "$(squeezed "$OUT")" "runs with its old options again"
+  assert_contains "$OUT" "runs with its old options again"
   wait_for 30 "all answer" eval 'answers m1 && answers m2 && answers m3'
   GONE=(log-outputs)
   for member in m1 m2 m3; do runs_with "$member" --snapshot-count=5000; done
@@ -244,7 +244,7 @@ declared() {
   kill -9 "$RUN"
   run_ended 137
   run_expect 1 quorate apply "${rewrite[@]}" -var release=3.5.33 -var 'settings={"snapshot-count"="5000","log-outputs"="/nowhere/log"}'
-  assert_contains "$(squeezed "$OUT")" "runs with its old options again"
+  assert_contains "$OUT" "runs with its old options again"
   wait_for 30 "all answer" eval 'answers m1 && answers m2 && answers m3'
   for member in m1 m2 m3; do runs_with "$member" --snapshot-count=5000; done
   # Else it is started with what is declared, and the others are restarted in the same run.

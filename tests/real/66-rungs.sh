@@ -32,7 +32,7 @@ rung() {
   apply "$from"
   if [[ $to == *-* ]]; then
     run_expect 1 quorate plan -var "release=$to"
-    assert_contains "$(squeezed "$OUT$ERR")" 'pre_releases = "allow"'
+    assert_contains "$OUT$ERR" 'pre_releases = "allow"'
     echo 'pre_releases = "allow"' >>"$SPEC/test.auto.hclvars"
   fi
   "put_data_$api" "$(endpoint m1)"
@@ -113,7 +113,7 @@ taken_for_removed() {
   wait_for 30 "the cluster is at 3.5" cluster_version_is 3.5.0
   etcdctl3 put written too-late >/dev/null
   run_expect 1 quorate apply -auto-approve -var release=3.6.14
-  assert_contains "$(squeezed "$OUT")" "for removed, though they are members"
+  assert_contains "$OUT" "for removed, though they are members"
   assert_eq "$(jq -r 'select(.entry == "intent" and .effect.operation.type == "stop") | .effect.member' "$(journal)")" "" "members stopped"
   at_version 3.5.33
   "$TESTS/cluster/stop" "$SPEC"

@@ -10,7 +10,7 @@ use_process_spec soak 'soak = "0s"' 'verify = "hash"'
 apply 3.2.32
 sed -i 's/^  rollout {/&\n    rung_soak = "1h"/' "$SPEC/cluster.hcl"
 run_expect 2 quorate plan -detailed-exitcode -var release=3.4.23
-assert_contains "$(squeezed "$OUT")" "then after 1h 3.3.27 -> 3.4.23"
+assert_contains "$OUT" "then after 1h 3.3.27 -> 3.4.23"
 in_background apply -auto-approve -var release=3.4.23
 wait_for 90 "the wait" grep -q "the rung to 3.4.23 begins in 1h (rung_soak)" "$WORK/run"
 kill -INT "$RUN"

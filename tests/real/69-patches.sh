@@ -27,7 +27,7 @@ at_version 3.5.16
 
 say "the patch that 3.6 demands comes first"
 run_expect 2 quorate plan -detailed-exitcode -var release=3.6.14
-assert_contains "$(squeezed "$OUT")" "3.5.16 -> 3.5.33"
+assert_contains "$OUT" "3.5.16 -> 3.5.33"
 run_expect 0 quorate apply -auto-approve -var release=3.6.14
 note_done "3.5.16 -> 3.5.33 -> 3.6.14: "
 at_version 3.6.14

@@ -18,7 +18,7 @@ well() {
   status 0
   for word in "Cluster test: well. 3 members serve" "3 of 3 voters serve, 2 needed: 1 may fail" "3.2.32 declared" "cluster version 3.2.0" \
     "etcd 3.2.32 · healthy" "behind the leader" "2.0 GB quota" "$SPEC/members/m1/etcd 3.2.32"; do
-    assert_contains "$(squeezed "$OUT")" "$word"
+    assert_contains "$OUT" "$word"
   done
   assert_eq "$(grep -c '  leader ' "$WORK/OUT")" 1 "leaders"
   began=$(date +%s%N)
@@ -36,16 +36,16 @@ well() {
 not_well() {
   end_by_hand m3
   status 2
-  assert_contains "$(squeezed "$OUT")" "it serves, and 1 thing is not well."
-  assert_contains "$(squeezed "$OUT")" "2 of 3 voters serve, 2 needed: none may fail"
-  assert_contains "$(squeezed "$OUT")" "m3 on this machine: member-running (critical)"
+  assert_contains "$OUT" "it serves, and 1 thing is not well."
+  assert_contains "$OUT" "2 of 3 voters serve, 2 needed: none may fail"
+  assert_contains "$OUT" "m3 on this machine: member-running (critical)"
   assert_contains "$OUT" "DOWN"
   end_by_hand m2 KILL
   status 2 -json
   assert_eq "$(json "$WORK/OUT" '[.well, .status.quorum.serving, .status.quorum.may_fail, .status.leader] | tostring')" '[false,1,null,null]' "without quorum"
   assert_eq "$(json "$WORK/OUT" '[.status.wrong[].check] | unique | join(" ")')" "member-running members-healthy one-leader" "what is wrong"
   status 2
-  assert_contains "$(squeezed "$OUT")" "no quorum: it takes no writes."
+  assert_contains "$OUT" "no quorum: it takes no writes."
   start_by_hand m2
   start_by_hand m3
   wait_for 30 "all answer" all_answer
@@ -65,7 +65,7 @@ why_it_ended() {
   assert_contains "$(why_of m1)" "no process of it runs: it was killed (signal 9)"
   assert_contains "$(why_of m2)" "its process is suspended"
   run_expect 1 quorate plan -var release=3.2.32
-  assert_contains "$(squeezed "$OUT$ERR")" "kill -CONT $(pid_of m2)"
+  assert_contains "$OUT$ERR" "kill -CONT $(pid_of m2)"
   kill -CONT "$(pid_of m2)"
   start_by_hand m1
   wait_for 30 "all answer" all_answer
@@ -102,8 +102,8 @@ mixed() {
   run_expect 0 quorate apply -auto-approve -var release=3.1.20
   run_expect 0 quorate apply -auto-approve -var release=3.2.32
   status 2
-  assert_contains "$(squeezed "$OUT")" "the whole cluster: one-version (warning)"
-  assert_contains "$(squeezed "$OUT")" "cluster version 3.1.0"
+  assert_contains "$OUT" "the whole cluster: one-version (warning)"
+  assert_contains "$OUT" "cluster version 3.1.0"
 }
 
 errors() {

@@ -23,7 +23,7 @@ none() {
   local before
   before=$(hosts)
   drift 0
-  assert_contains "$(squeezed "$OUT")" "Cluster test: no drift. It is as declared, at 3.2.32."
+  assert_contains "$OUT" "Cluster test: no drift. It is as declared, at 3.2.32."
   drift 0 -json
   assert_eq "$(json "$WORK/OUT" '[.type, .format, .count] | @csv')" '"drift",1,0' "drift -json"
   # All of them could be made: also the one that needs the release, which is in the cache.
@@ -54,7 +54,7 @@ versions() {
   found version-as-declared=m1 version-as-declared=m2 version-as-declared=m3
   assert_eq "$(of version-as-declared declared) $(of version-as-declared found)" "3.3.27 3.2.32" "side by side"
   drift 2
-  assert_contains "$(squeezed "$OUT")" "declared 3.3.27 found 3.2.32"
+  assert_contains "$OUT" "declared 3.3.27 found 3.2.32"
   RELEASE=3.2.32
 }
 
@@ -80,7 +80,7 @@ by_hand() {
   assert_contains "$(of options-unchanged declared)" "snapshot-count is not set, as on 20"
   assert_eq "$(of options-unchanged found)" 'snapshot-count = "99999"' "what is found"
   run_expect 0 quorate apply -auto-approve -var release=3.2.32
-  assert_contains "$(squeezed "$OUT")" "what m1 was started with is another than when it was last approved of"
+  assert_contains "$OUT" "what m1 was started with is another than when it was last approved of"
   drift 0
 }
 found_alone() { quorate drift -json -var release=3.2.32 >"$WORK/OUT" || [[ $(json "$WORK/OUT" '.drift.findings | length') == 1 ]]; }
@@ -143,7 +143,7 @@ backups_and_certificates() {
   assert_contains "$(of backup-recent found)" "is of 2026-01-02T03:04:05Z"
   sed -i 's/    backup = "1h"/    backup = "soon"/' "$SPEC/cluster.hcl"
   run_expect 1 quorate drift -var release=3.2.32
-  assert_contains "$(squeezed "$ERR")" "is not an age"
+  assert_contains "$ERR" "is not an age"
 }
 
 # On another machine, with a state of its own: it sees the lock on the hosts.

@@ -158,7 +158,7 @@ ends() {
   wait "$WATCH" || status=$?
   assert_eq "$status" 0 "exit code after SIGTERM"
   ! get /healthz 2>/dev/null || fail "it still serves"
-  assert_contains "$(squeezed "$(cat "$WORK/log")")" "$FOLLOWER on this machine: member-running"
+  assert_contains "$(cat "$WORK/log")" "$FOLLOWER on this machine: member-running"
   [[ ! -s $WORK/receiver ]] || fail "refused: $(cat "$WORK/receiver")"
   jq -c 'select(.path | startswith("/hook")) | .body' "$WORK/told" >"$WORK/hooks"
   as_schemas_say "$WORK/hooks"

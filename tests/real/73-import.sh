@@ -15,7 +15,7 @@ imported() {
   before=$(hosts)
   mkdir "$WORK/new"
   run_expect 0 import "-process=$SPEC/members" -name=prod
-  assert_contains "$(squeezed "$OUT")" "Wrote cluster.hcl: cluster prod, 3 members at 3.2.32: m1, m2 and m3."
+  assert_contains "$OUT" "Wrote cluster.hcl: cluster prod, 3 members at 3.2.32: m1, m2 and m3."
   assert_contains "$OUT" "there is nothing to do"
   assert_eq "$(hosts)" "$before" "what lies on the hosts"
   cat "$WORK/new/cluster.hcl"
@@ -56,14 +56,14 @@ by_ssh() {
   by_ssh_is_clean "-process=$SPEC/members" m1=box m3=other
   assert_eq "$(grep -c 'host = "other"' "$WORK/by-ssh/cluster.hcl")" 1 "members that are reached as other"
   run_expect 1 import -process=members "-ssh-config=$WORK/ssh/ssh_config" -out=third.hcl box
-  assert_contains "$(squeezed "$ERR")" "the whole path is needed"
+  assert_contains "$ERR" "the whole path is needed"
   run_expect 1 import "-process=$SPEC" "-ssh-config=$WORK/ssh/ssh_config" -out=third.hcl box
-  assert_contains "$(squeezed "$ERR")" "no member that quorate started runs below $SPEC"
+  assert_contains "$ERR" "no member that quorate started runs below $SPEC"
 }
 by_ssh_is_clean() {
   rm -f "$WORK/by-ssh/cluster.hcl"
   run_expect 0 "$QUORATE" "-chdir=$WORK/by-ssh" import "-ssh-config=$WORK/ssh/ssh_config" -name=prod "$@"
-  assert_contains "$(squeezed "$OUT")" "cluster prod, 3 members at 3.2.32: m1,"
+  assert_contains "$OUT" "cluster prod, 3 members at 3.2.32: m1,"
   assert_contains "$OUT" "there is nothing to do"
   run_expect 0 "$QUORATE" "-chdir=$WORK/by-ssh" plan -detailed-exitcode
   assert_contains "$OUT" "No changes. Cluster prod is at the declared version: 3 members at 3.2.32."
@@ -72,19 +72,19 @@ by_ssh_is_clean() {
 refuses() {
   cp "$WORK/new/cluster.hcl" "$WORK/whole"
   run_expect 1 import "-process=$SPEC/members"
-  assert_contains "$(squeezed "$ERR")" "nothing is ever written over"
+  assert_contains "$ERR" "nothing is ever written over"
   cmp "$WORK/new/cluster.hcl" "$WORK/whole"
   run_expect 1 import "-process=$WORK/new" -out=third.hcl
-  assert_contains "$(squeezed "$ERR")" "no folder of a member is in it"
+  assert_contains "$ERR" "no folder of a member is in it"
   run_expect 1 import -out=third.hcl
-  assert_contains "$(squeezed "$ERR")" "no host is named"
+  assert_contains "$ERR" "no host is named"
   run_expect 1 import -out=third.hcl -- -oProxyCommand=x
   run_expect 1 import -out=third.hcl "x y"
   run_expect 1 import -out=third.hcl 127.0.0.1:1
-  assert_contains "$(squeezed "$ERR")" "no spec can be made"
+  assert_contains "$ERR" "no spec can be made"
   end_by_hand m2
   run_expect 1 import "-process=$SPEC/members" -out=third.hcl
-  assert_contains "$(squeezed "$ERR")" "m2:"
+  assert_contains "$ERR" "m2:"
   assert_no_file "$WORK/new/third.hcl"
   start_by_hand m2
 }

@@ -30,7 +30,7 @@ an_upgrade_draws_a_strip_on_a_terminal() {
     grep -qE "^ +$member +[.oOx-]*\.\.[.oOx-]* " <<<"$said" || fail "no strip of $member on the terminal"
   done
   grep -qE '^  clients +[0-9,]+ reads through 3 members' <<<"$said" || fail "no figures in the summary"
-  assert_contains "$(squeezed "$said")" "longest stall of the cluster"
+  assert_contains "$said" "longest stall of the cluster"
 }
 
 # By step, and of all of it; of every member. The key that is read is not made.

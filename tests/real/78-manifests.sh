@@ -151,10 +151,10 @@ command_line() {
   ln -s ..data/cluster.hcl "$dir/cluster.hcl"
   cd "$dir"
   run_expect 1 env "HOME=$WORK" "$QUORATE" "${words[@]:1}"
-  assert_contains "$(squeezed "$ERR")" "no host of cluster prod can be looked at"
+  assert_contains "$ERR" "no host of cluster prod can be looked at"
   assert_eq "$(ls "$dir")" cluster.hcl "what is in the folder of the spec"
   run_expect 1 env "HOME=$WORK" "$QUORATE" "${words[@]:1}" -no-colour
-  assert_not_contains "$(squeezed "$ERR")" "can be looked at"
+  assert_not_contains "$ERR" "can be looked at"
 }
 
 for part in cronjob dashboard command_line; do

@@ -93,7 +93,7 @@ refused() {
   before=$(running)
   run_expect 1 quorate plan -detailed-exitcode -var "release=$version"
   assert_contains "$OUT$ERR" "$rule"
-  for word in "$@"; do assert_contains "$(squeezed "$OUT$ERR")" "$word"; done
+  for word in "$@"; do assert_contains "$OUT$ERR" "$word"; done
   assert_contains "$OUT$ERR" "Nothing was changed."
   run_expect 1 quorate apply -auto-approve -var "release=$version"
   assert_contains "$OUT$ERR" "$rule"
@@ -110,9 +110,6 @@ at_version() {
     assert_eq "$(text_field etcdcluster <<<"$version" | cut -d. -f1-2)" "$minor" "cluster version at $member"
   done
 }
-
-# Lines may be broken anywhere between words.
-squeezed() { tr -s ' \n' ' ' <<<"$1"; }
 
 # `PID EXE` of each etcd below the spec, sorted.
 running() {
