@@ -69,7 +69,7 @@ impl<'a> Cx<'a> {
     /// Evaluates an expression of a file.
     pub fn eval(&mut self, file: FileId, expression: &Expression) -> Outcome {
         let whole = self.sources.whole(file);
-        Evaluator { cx: self, file, outer: whole }.eval(expression)
+        Evaluator { cx: self, file, outer: whole, splats: 0 }.eval(expression)
     }
 }
 
@@ -83,6 +83,8 @@ struct Evaluator<'e, 'a> {
     file: FileId,
     /// The place of the expression around the one in hand.
     outer: Site,
+    /// How many `[*]` the expression in hand is inside of: each takes its part of the stack.
+    splats: usize,
 }
 
 impl Evaluator<'_, '_> {

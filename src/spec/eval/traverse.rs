@@ -7,7 +7,7 @@ use super::super::diagnostic::Failed;
 use super::super::rule::SpecRule;
 use super::super::source::Site;
 use super::super::text;
-use super::super::value::Value;
+use super::super::value::{MAX_DEPTH, Value};
 use super::{Each, Evaluator, Outcome};
 
 /// Names that need a `.name` behind them.
@@ -219,21 +219,29 @@ impl Evaluator<'_, '_> {
                     let key_site = self.site(expression);
                     self.element(key_site, value, &key)?.marked(secret)
                 }
-                TraversalOperator::AttrSplat(_) | TraversalOperator::FullSplat(_) => return self.splat(value, rest),
+                TraversalOperator::AttrSplat(_) | TraversalOperator::FullSplat(_) => {
+                    return self.splat(site, value, rest);
+                }
             };
         }
         Ok(value)
     }
 
-    fn splat(&mut self, value: Value, rest: &[&Decorated<TraversalOperator>]) -> Outcome {
+    fn splat(&mut self, site: Site, value: Value, rest: &[&Decorated<TraversalOperator>]) -> Outcome {
+        if self.splats == MAX_DEPTH {
+            let detail = format!("An expression may have {MAX_DEPTH} times [*] or .* in a row, no more.");
+            return Err(self.error(SpecRule::Limits, site, "Nested too deep", detail));
+        }
         let (value, secret) = value.open();
         let items = match value {
             Value::List(items) | Value::Set(items) => items,
             Value::Null => Vec::new(),
             single => vec![single],
         };
+        self.splats += 1;
         let items: Result<Vec<Value>, Failed> =
             items.into_iter().map(|item| self.walk(item.marked(secret), rest)).collect();
+        self.splats -= 1;
         Ok(Value::List(items?))
     }
 

@@ -68,6 +68,7 @@ fn more_levels_than_the_parser_takes_are_refused_and_not_run() {
         format!("{}true", "!".repeat(100)),
         format!("{}1", "true ? 1 : ".repeat(100)),
         format!("{}1", "1 + ".repeat(200)),
+        format!("[1]{}", "[*]".repeat(20_000)),
     ] {
         assert!(summaries(&setting(&text)).iter().any(|summary| summary.contains("too")), "{text}");
     }
