@@ -93,6 +93,58 @@ config_rule "allowed-names-are-lists" {
   sources   = ["code v3.5.14:server/embed/config.go", "code v3.5.15:server/embed/config.go"]
 }
 
+config_rule "clients-by-common-name" {
+  in      = "3.5.14+"
+  rule    = "config-keys-guard"
+  keys    = ["client-transport-security.allowed-cn"]
+  effect  = "refuses-connections"
+  what    = "With allowed-cn below client-transport-security only certificates of these names are let in; without it, all of the authority."
+  why     = "Both sections of a config file are read alike, though only peers have such an option. Before 3.5.14 the key is ignored."
+  fix     = "Take it out before a step to or from a version that reads it."
+  sources = ["code v3.5.14:server/embed/config.go", "observed 3.4.23, 3.5.33"]
+}
+
+config_rule "peer-section-not-empty" {
+  in      = "3.6+"
+  rule    = "config-keys-have-values"
+  keys    = ["peer-transport-security"]
+  effect  = "exits"
+  what    = "peer-transport-security with nothing below it ends the server at start (\"invalid peer-transport-security\")."
+  why     = "3.6 looks into it for what is set, and takes nothing but a map."
+  fix     = "Take the line out; the member need not be restarted for that."
+  sources = ["observed 3.6.14, 3.7.1"]
+}
+
+config_rule "experimental-keys-not-empty" {
+  in   = "3.6"
+  rule = "config-keys-have-values"
+  keys = [
+    "experimental-compact-hash-check-enabled",
+    "experimental-enable-lease-checkpoint",
+    "experimental-enable-lease-checkpoint-persist",
+    "experimental-initial-corrupt-check",
+    "experimental-snapshot-catch-up-entries",
+    "experimental-stop-grpc-service-on-defrag",
+    "experimental-txn-mode-write-with-shared-buffer",
+  ]
+  effect  = "exits"
+  what    = "Some experimental keys of a config file make the server panic at start where they stand without a value."
+  why     = "3.6 carries them over to what has taken their place, and does not reckon with an empty one."
+  fix     = "Take the line out; the member need not be restarted for that."
+  sources = ["observed 3.6.14"]
+}
+
+config_rule "gateway-off-in-config-file" {
+  in      = "3.4"
+  rule    = "off-in-config-file"
+  option  = "enable-grpc-gateway"
+  effect  = "refuses-connections"
+  what    = "A member with a config file serves the JSON gateway (/v3) only where that file says so: its clients, such as Patroni and APISIX, get 404."
+  why     = "3.4 brought the option, and made it the default for arguments alone; 3.5 mends that."
+  fix     = "Write enable-grpc-gateway: true in the file, or false where nobody uses the gateway; the member need not be restarted for that."
+  sources = ["issue #12093", "code v3.4.45:embed/config.go", "observed 3.4.23"]
+}
+
 config_rule "streams-are-a-number" {
   in        = "3.4.20..3.4, 3.5.5+"
   rule      = "config-key-type"

@@ -313,7 +313,7 @@ pub fn decide_pruning(
         if let Some(why) = needed.get(&kept.manifest.id) {
             pruning.keep.push((kept, why.clone()));
         } else if place < keep.max(1) as usize {
-            pruning.keep.push((kept, format!("one of the newest {keep}")));
+            pruning.keep.push((kept, format!("one of the newest {keep} of its cluster id")));
         } else if is_newest_restored {
             pruning.keep.push((kept, "the newest that was restored on trial".to_owned()));
         } else if is_way_back {
@@ -543,7 +543,7 @@ mod tests {
             [
                 ("a", "its run has not finished"),
                 ("c", "the newest that was restored on trial"),
-                ("e", "one of the newest 1")
+                ("e", "one of the newest 1 of its cluster id")
             ]
         );
         assert_eq!(prune(root.path(), &prod, 1, &needed).unwrap(), ["b", "d"]);

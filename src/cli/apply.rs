@@ -3,6 +3,7 @@
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use super::approve::Request;
 use super::args::ApplyArgs;
 use super::context::{Context, Format, Given};
 use super::exit::Exit;
@@ -19,19 +20,26 @@ use crate::view::{Climbed, applying_text, json_line, plan_json, plan_text, rung_
 
 pub fn run(args: &ApplyArgs, context: &Context) -> Result<Exit, Failure> {
     if args.plan_file.is_none() && !args.auto_approve {
-        approve::can_ask(context, "apply", &[])?;
+        approve::can_ask(context, &request(args))?;
     }
     super::runtime()?.block_on(async {
         match &args.plan_file {
             Some(path) => {
                 let plan = file::load(path)?;
                 let saved_with = Given { words: plan.given.clone(), untold: plan.untold.clone() };
-                let context = &Context { saved_with, ..context.clone() };
+                // What goes on from it needs its spec, wherever this was typed.
+                let elsewhere = plan.spec_dir.clone().filter(|dir| *dir != context.dir && !plan.declared.has_sealed());
+                let context = &Context { saved_with, chdir: elsewhere.or(context.chdir.clone()), ..context.clone() };
                 saved(plan, path, context).await.map_err(|failure| again::in_failure(context, failure))
             }
             None => fresh(args, context).await,
         }
     })
+}
+
+fn request(args: &ApplyArgs) -> Request {
+    let options = args.until.iter().map(|minor| format!("-until={minor}")).collect();
+    Request { command: "apply", planned_by: Some(&["plan"]), options }
 }
 
 /// Approved when it was saved.
@@ -77,7 +85,7 @@ async fn fresh(args: &ApplyArgs, context: &Context) -> Result<Exit, Failure> {
         }
     }
     if !plan.is_empty() && !args.auto_approve {
-        approve::ask(context, &session, (&plan, &live), "apply").await?;
+        approve::ask(context, &session, (&plan, &live), &request(args)).await?;
     }
     climb(context, &session, plan, live).await
 }

@@ -21,29 +21,41 @@ const PATIENCE: Duration = Duration::from_secs(60 * 60);
 /// More than anybody types for an answer.
 const LONGEST_ANSWER: u64 = 1024;
 
-/// Refuses where nobody can be asked: `apply` before hosts are looked at. `given` is what was asked for, as options.
-pub fn can_ask(context: &Context, command: &str, given: &[String]) -> Result<(), Failure> {
+/// What was asked for: advice that left a part of it out would be for something else.
+pub struct Request {
+    /// `apply`, `rollback`, `restore`.
+    pub command: &'static str,
+    /// The command that saves its plan, where there is one.
+    pub planned_by: Option<&'static [&'static str]>,
+    /// What was given to it, but for what the spec is given.
+    pub options: Vec<String>,
+}
+
+impl Request {
+    /// How it is done where nobody answers.
+    fn without_a_question(&self, context: &Context, session: &Session) -> Vec<String> {
+        let line = |words: &[&str], last: &str| {
+            let words = words.iter().copied().chain(self.options.iter().map(String::as_str)).chain([last]);
+            again::command(context, &words.collect::<Vec<_>>(), &session.sensitive).in_words()
+        };
+        let first = match self.planned_by {
+            Some(plan) => {
+                format!("read the plan, then apply exactly it: {}, then `quorate apply FILE`", line(plan, "-out=FILE"))
+            }
+            None => "run it on a terminal: it shows the plan, and asks".to_owned(),
+        };
+        vec![first, format!("or approve beforehand whatever is planned: {}", line(&[self.command], "-auto-approve"))]
+    }
+}
+
+/// Refuses where nobody can be asked: `apply` before hosts are looked at.
+pub fn can_ask(context: &Context, request: &Request) -> Result<(), Failure> {
     if nobody_to_ask(&context.screen).is_none() {
         return Ok(());
     }
     // Which variables are never shown, the spec says.
-    let sensitive = super::session::open(context)?.sensitive;
-    let todo = without_a_question(context, command, given, &sensitive);
-    can_ask_for(&format!("{command} needs somebody to approve the plan"), &todo, &context.screen)
-}
-
-/// How it is done where nobody answers, with what this command was given.
-fn without_a_question(context: &Context, command: &str, given: &[String], sensitive: &[String]) -> [String; 2] {
-    let line = |words: &[&str], last: &str| {
-        let words: Vec<&str> =
-            words.iter().copied().chain(given.iter().map(String::as_str)).chain(std::iter::once(last)).collect();
-        again::command(context, &words, sensitive).in_words()
-    };
-    let plan = if command == "rollback" { vec!["plan", "-rollback"] } else { vec!["plan"] };
-    [
-        format!("read the plan, then apply exactly it: {}, then `quorate apply FILE`", line(&plan, "-out=FILE")),
-        format!("or approve beforehand whatever is planned: {}", line(&[command], "-auto-approve")),
-    ]
+    let todo = request.without_a_question(context, &super::session::open(context)?);
+    can_ask_for(&format!("{} needs somebody to approve the plan", request.command), &todo, &context.screen)
 }
 
 /// The same, for another question.
@@ -85,15 +97,15 @@ pub async fn ask(
     context: &Context,
     session: &Session,
     (plan, live): (&Plan, &Live),
-    command: &str,
+    request: &Request,
 ) -> Result<(), Failure> {
+    let command = request.command;
     let what = format!("Quorate will do what is described above, on cluster \"{}\".", plan.cluster);
     let _until_then = end_at_interrupt(command, &context.screen);
     let asked = ask_whether("Do you want to perform these actions?", &what, command, &context.screen);
     asked.map_err(|failure| match failure {
         Failure::Ruled { rule, message, todo } if todo.is_empty() => {
-            let todo = without_a_question(context, command, &[], &session.sensitive).to_vec();
-            Failure::Ruled { rule, message, todo }
+            Failure::Ruled { rule, message, todo: request.without_a_question(context, session) }
         }
         failure => failure,
     })?;

@@ -28,6 +28,20 @@ pub struct Given {
     pub untold: Vec<String>,
 }
 
+impl Given {
+    /// The values and files among the words, in their order.
+    pub fn inputs(&self) -> Vec<VariableInput> {
+        let (mut inputs, mut words) = (Vec::new(), self.words.iter());
+        while let Some(word) = words.next() {
+            inputs.extend(match word.as_str() {
+                "-var" => words.next().cloned().map(VariableInput::Value),
+                _ => word.strip_prefix("-var-file=").map(|path| VariableInput::File(path.into())),
+            });
+        }
+        inputs
+    }
+}
+
 /// What was asked for, for commands that read the spec.
 #[derive(Clone)]
 pub struct Context {

@@ -57,6 +57,7 @@ pub fn run(args: &PlanArgs, context: &Context) -> Result<Exit, Failure> {
     if let Some(path) = &args.out {
         let given = again::given(context, &session.sensitive);
         (plan.given, plan.untold) = (given.words, given.untold);
+        plan.spec_dir = Some(context.dir.clone());
         file::save(&plan, path)?;
     }
     match screen.format {

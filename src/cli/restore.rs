@@ -1,5 +1,6 @@
 //! `quorate restore`: the whole cluster from a backup, after asking.
 
+use super::approve::Request;
 use super::args::RestoreArgs;
 use super::context::{Context, Format};
 use super::exit::Exit;
@@ -10,13 +11,11 @@ use crate::plan::restore::Begin;
 use crate::view::{json_line, plan_json, plan_text};
 
 pub fn run(args: &RestoreArgs, context: &Context) -> Result<Exit, Failure> {
+    let options = args.anew.then(|| "-anew".to_owned()).into_iter().chain([args.backup.clone()]).collect();
+    // Its plan rests on a trial of the backup, and is not saved.
+    let request = Request { command: "restore", planned_by: None, options };
     if !args.auto_approve {
-        // Its plan rests on a trial of the backup, and is not saved.
-        let todo = [
-            "run it on a terminal: it shows the plan, and asks",
-            "or approve beforehand whatever is planned: the same command with -auto-approve",
-        ];
-        approve::can_ask_for("restore needs somebody to approve the plan", &todo, &context.screen)?;
+        approve::can_ask(context, &request)?;
     }
     super::runtime()?.block_on(async {
         let mut session = session::open(context)?;
@@ -32,7 +31,7 @@ pub fn run(args: &RestoreArgs, context: &Context) -> Result<Exit, Failure> {
             Format::Human => screen.out.write(&plan_text(&plan, screen.style())),
         }
         if !args.auto_approve {
-            approve::ask(context, &session, (&plan, &live), "restore").await?;
+            approve::ask(context, &session, (&plan, &live), &request).await?;
         }
         let again = again::finish(context, &plan, &session.sensitive);
         let reporter = screen.reporter(Some((&plan, again.clone())));

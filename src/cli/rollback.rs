@@ -1,7 +1,7 @@
 //! `quorate rollback`: back to the version that was there before, after asking; or what is possible, and what it costs.
 
 use super::again;
-use super::approve;
+use super::approve::{self, Request};
 use super::args::{BackTo, RollbackArgs};
 use super::context::{Context, Format};
 use super::exit::Exit;
@@ -26,8 +26,10 @@ pub fn run(args: &RollbackArgs, context: &Context) -> Result<Exit, Failure> {
         }
         // Not before: where there is nothing to approve, what there is to tell needs no terminal.
         if !args.auto_approve {
-            approve::can_ask(context, "rollback", &given(&args.back))?;
-            approve::ask(context, &session, (&plan, &live), "rollback").await?;
+            let planned_by = Some(["plan", "-rollback"].as_slice());
+            let request = Request { command: "rollback", planned_by, options: given(&args.back) };
+            approve::can_ask(context, &request)?;
+            approve::ask(context, &session, (&plan, &live), &request).await?;
         }
         super::apply::perform(context, &session, &plan, live).await
     })

@@ -195,11 +195,12 @@ pub async fn drift(session: &Session) -> Result<Drift, Failure> {
 }
 
 /// The session of a saved plan. Certificates that the spec read from files are not in a plan: then the spec is read
-/// again, and must declare the same.
+/// again, with what it was given then, and must declare the same.
 pub fn open_for_saved(context: &Context, plan: &Plan) -> Result<Session, Failure> {
     if plan.declared.has_sealed() {
         let mut context = context.clone();
         context.cluster.get_or_insert_with(|| plan.cluster.to_string());
+        context.inputs = [context.saved_with.inputs(), context.inputs].concat();
         return open(&context);
     }
     Session::of_saved(plan).map_err(|error| failure(error, context))

@@ -1,6 +1,7 @@
 //! What is wrong with a line that was typed, in the shape of all errors: what was seen, and what to do.
 
 use std::ffi::OsString;
+use std::path::Path;
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Arg, Command};
@@ -56,7 +57,7 @@ pub fn failure(error: &clap::Error, argv: &[OsString]) -> Failure {
     let typed = Typed::of(argv);
     let (message, mut todo) = typed.told(error);
     todo.push(format!("`{} -help` shows what can be written", typed.name));
-    Failure::Ruled { rule: CommandRule::CommandLine, message, todo }
+    Failure::Ruled { rule: CommandRule::CommandLine, message, todo }.told_with(&super::again::program(typed.chdir()))
 }
 
 /// No command goes by this name; `names` are of those that could have been meant.
@@ -99,6 +100,21 @@ impl Typed {
         typed
     }
 
+    /// An option of the command, and the word behind it where it takes one.
+    fn with_value(&self, option: &str) -> String {
+        let takes_value = |one: &Arg| one.get_long() == option.strip_prefix("--") && one.get_action().takes_values();
+        match self.line.iter().skip_while(|word| *word != option).nth(1) {
+            Some(value) if self.command.get_arguments().any(takes_value) => format!("{option}={value}"),
+            _ => option.to_owned(),
+        }
+    }
+
+    /// The folder of `-chdir`.
+    fn chdir(&self) -> Option<&Path> {
+        let apart = || self.line.iter().skip_while(|word| *word != "--chdir").nth(1).map(String::as_str);
+        self.line.iter().find_map(|word| word.strip_prefix("--chdir=")).or_else(apart).map(Path::new)
+    }
+
     /// What was seen, and what to do about it.
     fn told(&self, error: &clap::Error) -> (String, Vec<String>) {
         let text = |kind| texts(error, kind).into_iter().next().unwrap_or_default();
@@ -115,7 +131,13 @@ impl Typed {
             ErrorKind::UnknownArgument => match argument.strip_prefix("--") {
                 Some(option) if self.command.get_arguments().any(|known| known.get_long() == Some(option)) => {
                     let typed = self.line.iter().find(|word| word.split('=').next() == Some(argument.as_str()));
-                    let (option, typed) = (with_one_dash(&argument), with_one_dash(typed.unwrap_or(&argument)));
+                    let typed = match (option, typed) {
+                        // Whether it is secret, only the spec could tell.
+                        ("var", _) => "--var NAME=VALUE".to_owned(),
+                        (_, Some(typed)) if *typed != argument => typed.clone(),
+                        _ => self.with_value(&argument),
+                    };
+                    let (option, typed) = (with_one_dash(&argument), with_one_dash(&typed));
                     (
                         format!("{option} stands before the command"),
                         vec![format!("write it after that: `{name} {typed}`")],
@@ -223,6 +245,20 @@ mod tests {
         let (seen, todo) = Typed::of(&argv).told(&error);
         assert_eq!(seen, "-cluster stands before the command");
         assert_eq!(todo, ["write it after that: `quorate status -cluster=x`"]);
+    }
+
+    #[test]
+    fn what_is_advised_keeps_the_folder_and_the_value_but_no_secret() {
+        for (line, advised) in [
+            ("quorate --chdir=p --cluster prod status", "`quorate -chdir=p status -cluster=prod`"),
+            ("quorate --chdir p --var pw=hunter2 plan", "`quorate -chdir=p plan -var NAME=VALUE`"),
+            ("quorate --chdir=p upgrade", "`quorate -chdir=p apply`"),
+        ] {
+            let argv: Vec<OsString> = line.split(' ').map(OsString::from).collect();
+            let error = args::command().try_get_matches_from(&argv).unwrap_err();
+            let Failure::Ruled { todo, .. } = failure(&error, &argv) else { panic!("{line}") };
+            assert!(todo[0].ends_with(advised), "{line}: {todo:?}");
+        }
     }
 
     #[test]

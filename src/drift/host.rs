@@ -430,6 +430,10 @@ fn next_start(member: &Surveyed<'_>) -> Judged {
     if facts.started_by_other {
         return Err("its unit does not start etcd itself: what a restart would use cannot be told".to_owned());
     }
+    if let Some(open) = &facts.restart.open_elsewhere {
+        let found = format!("it writes to {open}, and its config file says data-dir {}", facts.data_dir.path);
+        return one(Some(Words::new("a restart starts the member as it runs", found)));
+    }
     let Some((brings, drops)) = facts.changes_at_next_start() else { return Ok(Vec::new()) };
     let found =
         format!("its configuration is another than what it runs with: a restart brings {brings} and drops {drops}");

@@ -81,6 +81,7 @@ fn decide(declared: &Cluster, facts: HostFacts, others: [HostFacts; 2]) -> Optio
     let mut kept = HostFacts { ended: None, held_by: None, ..facts.clone() };
     if let Some(member) = &mut kept.member {
         member.files.clear();
+        member.restart = Default::default();
         (member.environment_unread, member.binary.unseen, member.started_by_other) = (false, false, false);
     }
     assert_eq!(serde_json::from_str::<HostFacts>(&stored).expect("and read back"), kept);

@@ -61,6 +61,12 @@ pub enum ConfigRuleKind {
     SetInOnePlace {},
     /// These keys of the config file hold a YAML value of this type.
     ConfigKeyType { keys: Vec<String>, yaml_type: YamlType },
+    /// These keys of the config file, where they stand at all, have a value.
+    ConfigKeysHaveValues { keys: Vec<String> },
+    /// These keys of the config file, which are no option's, decide who is let in. Other versions pass them over.
+    ConfigKeysGuard { keys: Vec<String> },
+    /// A switch that is on everywhere else is off where a config file does not name it.
+    OffInConfigFile { option: String },
     /// The option does not have one of these values.
     ValueRefused {
         option: String,
@@ -161,11 +167,14 @@ impl ConfigRule {
             ConfigRuleKind::ValueRefused { option, .. }
             | ConfigRuleKind::ValueOneOf { option, .. }
             | ConfigRuleKind::NumberOrDuration { option, .. }
+            | ConfigRuleKind::OffInConfigFile { option }
             | ConfigRuleKind::AtMost { option, .. } => vec![option],
             ConfigRuleKind::Needs { option, needs } => vec![option, needs],
             ConfigRuleKind::PeerCertificatesNameHosts { unless } => vec![unless],
             ConfigRuleKind::SetInOnePlace {}
             | ConfigRuleKind::ConfigKeyType { .. }
+            | ConfigRuleKind::ConfigKeysHaveValues { .. }
+            | ConfigRuleKind::ConfigKeysGuard { .. }
             | ConfigRuleKind::ElectionTimeout { .. }
             | ConfigRuleKind::DataDirMode { .. }
             | ConfigRuleKind::CertificatesHaveNames {}

@@ -94,6 +94,10 @@ const OF_CONTAINERS: [&str; 6] = ["docker", "kubepods", "libpod", "containerd", 
 pub struct Process {
     pub pid: u32,
     pub started: u64,
+    /// In seconds since 1970; told of a member that has a config file.
+    pub started_at: Option<u64>,
+    /// Of the same: inode and path of its database and of a file of its log, as it has them open.
+    pub open_data: Vec<(String, String)>,
     pub user: String,
     pub inode: Option<String>,
     pub exe: String,
@@ -153,12 +157,15 @@ pub struct DataDir {
     pub log_ends: Option<Minor>,
     /// There are files of a log.
     pub has_log: bool,
+    /// Among them those of its database and of its log.
+    pub inodes: BTreeSet<String>,
     pub rollback_points: Vec<Point>,
     /// The note that lies beside it while data is replaced.
     pub replacing: Option<String>,
     /// It was written to after that.
     pub ran_since: bool,
     pub not_put_in_place: bool,
+    pub is_mount_point: bool,
     /// The place of a disk that is to hold it, and is not mounted.
     pub unmounted: Option<String>,
     /// Runs that have moved data aside here.
@@ -197,6 +204,8 @@ pub struct Binary {
     pub read_only: bool,
     /// An `etcdctl` lies beside it.
     pub with_etcdctl: bool,
+    /// The account that the member runs as, where it cannot run the file.
+    pub denied: Option<String>,
 }
 
 #[derive(Debug, Clone, Default)]
@@ -208,6 +217,8 @@ pub struct File {
     pub denied: Option<String>,
     pub mode: String,
     pub owner: String,
+    /// When it was last written, in seconds since 1970.
+    pub written_at: Option<u64>,
     /// Digest of the public key of a certificate, or of the one that belongs to a private key.
     pub public_key: Option<Sha256>,
     pub content: Vec<u8>,
@@ -413,6 +424,11 @@ impl Process {
             }
             "suspended" => self.suspended = true,
             "is-etcd" => self.is_etcd = true,
+            "started-at" => self.started_at = record.text.parse().ok(),
+            "open-data" => {
+                let (inode, path) = record.split();
+                self.open_data.push((inode.to_owned(), path.to_owned()));
+            }
             "cwd" => self.cwd = record.text.clone(),
             "cgroup" => self.take_cgroup(&record.text),
             "cmdline" => self.argv = nul_separated(&record.blob),
@@ -468,6 +484,7 @@ impl DataDir {
             "log-begins" => self.log_begins = first.parse().ok(),
             "log-ends" => self.log_ends = first.parse().ok(),
             "has-log" => self.has_log = true,
+            "inodes" => self.inodes = record.words().map(str::to_owned).collect(),
             "point" => self.rollback_points.push(Point { path: record.text.clone(), ..Point::default() }),
             "point-note" => {
                 if let Some(point) = self.rollback_points.last_mut() {
@@ -486,6 +503,7 @@ impl DataDir {
             }
             "has-served" => self.has_served = true,
             "not-put-in-place" => self.not_put_in_place = true,
+            "mount-point" => self.is_mount_point = true,
             "ran-since" => self.ran_since = true,
             "unmounted" => self.unmounted = Some(record.text.clone()),
             "aside" => self.set_aside.push(record.text.clone()),
@@ -516,6 +534,7 @@ impl Binary {
             "read-only" => self.read_only = true,
             "with-etcdctl" => self.with_etcdctl = true,
             "elf" => self.elf = true,
+            "denied" => self.denied = Some(record.text.clone()),
             _ => return false,
         }
         true
@@ -536,6 +555,7 @@ impl File {
                 self.mode = words.next().unwrap_or_default().to_owned();
                 let id = words.next();
                 self.owner = account(words.next(), id);
+                self.written_at = words.last().and_then(|seconds| seconds.parse().ok());
             }
             _ => return false,
         }

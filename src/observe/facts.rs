@@ -193,6 +193,7 @@ fn member_facts(
         }),
         started_by_other: answer.unit.is_some() && setup.pid.is_some() && setup.next.is_none(),
         environment_unread: setup.environment_unread,
+        restart: super::restart::facts(answer, setup, resolved.config_file.as_deref(), &data),
         options: resolved.options,
         config_file: resolved.config_file,
         data_dir: data,
@@ -327,6 +328,7 @@ fn data_dir_facts(answer: &Answer, path: &str, data: &DataDir) -> DataDirFacts {
         replacing: data.replacing.clone(),
         ran_since: data.ran_since,
         not_put_in_place: data.not_put_in_place,
+        is_mount_point: data.is_mount_point,
         set_aside: data.set_aside.clone(),
         laid_ready: data.laid_ready.clone(),
         unmounted: data.unmounted.clone(),
@@ -337,7 +339,7 @@ fn data_dir_facts(answer: &Answer, path: &str, data: &DataDir) -> DataDirFacts {
 }
 
 /// Every path of the v2 API that ends in a hidden name: what is below one is listed with it, but for what is hidden once more.
-fn hidden_paths(found: &[String]) -> Vec<String> {
+pub(super) fn hidden_paths(found: &[String]) -> Vec<String> {
     let mut paths = BTreeSet::new();
     for path in found.iter().filter(|path| path.starts_with('/')) {
         let ends = path.match_indices('/').skip(1).map(|(end, _)| end).chain([path.len()]);

@@ -302,6 +302,37 @@ pub struct MemberFacts {
     /// Its unit starts a shell or a script around etcd: what the next start will use cannot be told. Of this look alone.
     #[serde(skip)]
     pub started_by_other: bool,
+    /// Of this look alone.
+    #[serde(skip)]
+    pub restart: RestartFacts,
+}
+
+/// What a restart would meet, and no option shows.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct RestartFacts {
+    /// Its config file was written after its process had read it: the options are those of its next start.
+    pub config_is_newer: bool,
+    /// A file of data that its process has open, and that is not where its options say.
+    pub open_elsewhere: Option<String>,
+    pub denied: Vec<DeniedFile>,
+}
+
+/// A file that a member is started from, and that its own account may not use.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct DeniedFile {
+    pub path: String,
+    pub needs: Permission,
+    pub account: String,
+    pub owner: String,
+    /// Octal, such as `600`.
+    pub mode: String,
+}
+
+/// What is done with a file.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Permission {
+    Read,
+    Run,
 }
 
 /// What a member will be started with next.
@@ -312,7 +343,6 @@ pub struct NextStart {
 }
 
 impl MemberFacts {
-    /// What an option is set to, in the order in which etcd itself decides.
     /// What the next start brings, and what it drops, in words; `None` where that is nothing, however it is written.
     pub fn changes_at_next_start(&self) -> Option<(String, String)> {
         let set = |options: &[OptionFact]| -> BTreeSet<String> {
@@ -334,6 +364,7 @@ impl MemberFacts {
             && self.option(name).is_none_or(|option| option.source == OptionSource::Environment)
     }
 
+    /// What an option is set to, in the order in which etcd itself decides.
     pub fn option(&self, name: &str) -> Option<&OptionFact> {
         self.options.iter().find(|option| option.name == name && option.effective)
     }

@@ -30,6 +30,7 @@ mod probe_tests;
 #[cfg(test)]
 mod real_tests;
 mod records;
+mod restart;
 mod seen_files;
 pub mod settings;
 pub(crate) mod systemd;

@@ -373,7 +373,26 @@ tell_process() {
             consider_variables "$cwd"
         fi
         [ -z "$base" ] && base=$cwd
+        # What a config file said at the start is written down nowhere: where the data is, only the process itself can tell.
+        case $looks:$nl$wanted in etcd:*"${nl}config="*) tell_started "$started" && tell_open_data ;; esac
     fi
+}
+
+# When $pid was started, in seconds since 1970. The kernel counts in hundredths of a second since it was booted.
+tell_started() { # TICKS
+    while IFS=' ' read -r word value _; do
+        [ "$word" != btime ] || tell started-at "$((value + $1 / 100))"
+    done 2>/dev/null </proc/stat
+    return 0
+}
+
+# The database that $pid has open, and one file of its log: inode and path.
+tell_open_data() {
+    # shellcheck disable=SC2012 # names below /proc are numbers
+    for line in $(ls -l "/proc/$pid/fd" 2>/dev/null | awk '/[.]wal$/ { last = $0 } /[/]member[/]snap[/]db$/ { print } END { print last }'); do
+        link=${line%% -> *}
+        inode=$(stat -L -c '%d:%i' "/proc/$pid/fd/${link##* }" 2>/dev/null) && tell open-data "$inode" "${line#* -> }"
+    done
 }
 
 tell_processes() {
@@ -764,16 +783,22 @@ tell_unmounted() { # PATH
     [ -z "$place" ] || tell unmounted "$place"
 }
 
+# By the list of mounts: a folder that is bound there has the device of the one above.
+is_mount_point() { # PATH, without links
+    WANTED=$1 awk '{ gsub(/\\040/, " ", $5) } $5 == ENVIRON["WANTED"] { found = 1; exit } END { exit !found }' /proc/self/mountinfo 2>/dev/null
+}
+
 tell_data() {
     tell data "$1"
     # One process for all: the folder, its database and the files of its log.
     set +f
-    facts=$(stat -L -c '%d|%a %u %U|%s|%n' "$1" "$1/.." "$1/member/snap/db" "$1"/member/wal/*.wal "$1"/*.wal 2>/dev/null)
+    facts=$(stat -L -c '%d|%a %u %U|%s %d:%i|%n' "$1" "$1/.." "$1/member/snap/db" "$1"/member/wal/*.wal "$1"/*.wal 2>/dev/null)
     set -f
-    folder='' above='' db='' log_size=0 has_log=
+    folder='' above='' db='' log_size=0 has_log='' inodes=''
     for line in $facts; do
         size=${line#*|*|}
         size=${size%%|*}
+        inodes="$inodes ${size#* }" size=${size%% *}
         case ${line#*|*|*|} in
             "$1") folder=$line ;;
             "$1/..") above=${line%%|*} ;;
@@ -796,8 +821,10 @@ tell_data() {
     [ -d "$1" ] || return 0
     folder=${folder#*|}
     tell folder "${folder%%|*}"
+    ! is_mount_point "${real:-$1}" || tell mount-point
     [ ! -d "$1/member" ] || tell has-member
     [ -z "$has_log" ] || tell has-log
+    tell inodes "${inodes# }"
     [ -z "$db" ] || tell db "$db"
     set +f
     newest='' before=''
@@ -851,6 +878,7 @@ tell_binary() {
     [ ! -L "$1" ] || tell link "$(readlink -f "$1")"
     [ -w "${1%/*}/" ] || tell read-only
     [ ! -e "${1%/*}/etcdctl" ] || tell with-etcdctl
+    ! denied -x "$1" || tell denied "$account"
     [ -n "$inode" ] && [ -f "$1" ] || return 0
     want_digest "$inode" "$1" "$print"
     # What the member runs now is a program, and no script.
@@ -871,8 +899,8 @@ tell_file() {
         tell missing
         return 0
     fi
-    tell file - "$(stat -L -c '%s %a %u %U' "$2" 2>/dev/null)"
-    case $1 in cert | key) ! denied "$2" || tell denied "$account" ;; esac
+    tell file - "$(stat -L -c '%s %a %u %U %Y' "$2" 2>/dev/null)"
+    case $1 in cert | key | config) ! denied -r "$2" || tell denied "$account" ;; esac
     if [ ! -r "$2" ]; then
         tell unreadable
         return 0
@@ -889,7 +917,7 @@ tell_file() {
     esac
 }
 
-# denied FILE: whether the account that the member runs as cannot read it. Tried as that account, so folders above and
+# denied -r|-x FILE: whether the account that the member runs as cannot read it, or run it. Tried as that account, so folders above and
 # access lists count as well: that root can read a file proves nothing. False where it cannot be tried.
 denied() {
     [ -n "$account" ] && [ "$(id -u)" = 0 ] || return 1
@@ -910,9 +938,9 @@ denied() {
     [ "$account_ids" != none ] || return 1
     ids=$account_ids
     # shellcheck disable=SC2016 # for the inner shell
-    can_read='if [ -r "$1" ]; then echo yes; else echo no; fi'
-    verdict=$(setpriv --reuid="${ids%% *}" --regid="$gid" --groups="${ids##* }" sh -c "$can_read" sh "$1" 2>/dev/null) ||
-        verdict=$(runuser -u "$account" -- sh -c "$can_read" sh "$1" 2>/dev/null)
+    may='if [ "$1" "$2" ]; then echo yes; else echo no; fi'
+    verdict=$(setpriv --reuid="${ids%% *}" --regid="$gid" --groups="${ids##* }" sh -c "$may" sh "$1" "$2" 2>/dev/null) ||
+        verdict=$(runuser -u "$account" -- sh -c "$may" sh "$1" "$2" 2>/dev/null)
     [ "$verdict" = no ]
 }
 

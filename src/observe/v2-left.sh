@@ -1,5 +1,6 @@
 # What the v2 store still holds of users' own, where no API shows it: NONCE DATA [WAL]. The newest raft snapshot has the whole store;
-# what was written and deleted since stands in the log. Says how many keys there are, and the first of them.
+# what was written and deleted since stands in the log. Says how many keys there are, and the first of them; and the paths
+# in that log that no listing would show.
 main() {
     nonce=$1 data=$2 wal=${3:-$2/member/wal}
     LC_ALL=C
@@ -21,6 +22,8 @@ main() {
         [ "$((0x${begins%.wal}))" -gt "$since" ] || set --
         set -- "$@" "$file"
     done
+    [ $# -eq 0 ] || grep -ahozE '/1/([!#-.0-~]+/)*_[!#-.0-~]+' "$@" 2>/dev/null | tr '\0' '\n' |
+        awk -v nonce="$nonce" '!seen[$0]++ { printf "\n%s hidden %s\n", nonce, substr($0, 3); if (++count == 64) exit }'
     kinds='/(1|2/users|2/roles)/'
     # Keys that expire may be gone: who has some writes SYNC into the log again and again.
     methods='PUT|POST|DELETE'

@@ -1,4 +1,4 @@
-//! What the v2 store still holds of users' own, on members that do not serve the API which would show it.
+//! What the v2 store still holds of users' own, where no API shows it: on members that do not serve it, and under hidden names.
 //!
 //! A version without that API ends at its start when it finds any (3.6: `detected disallowed custom content in v2store`). The
 //! members' files tell, so that the plan can: `v2-left.sh` reads the newest raft snapshot and the log after it.
@@ -9,41 +9,63 @@ use std::time::Duration;
 use futures_util::future::join_all;
 
 use crate::host::{Host, Privilege, Script};
-use crate::observe::inventory::{DataDirFacts, MemberView, Seen, V2Left};
+use crate::observe::facts::hidden_paths;
+use crate::observe::inventory::{DataDirFacts, Seen, V2Left};
+use crate::observe::look::Observation;
 use crate::units::MemberName;
 
 const SCRIPT: &str = include_str!("v2-left.sh");
 
-/// Asks the hosts of members that answer and say nothing of such keys: one exchange with each, within `deadline`. `nonce` marks the
-/// answer. A host that gives none leaves it unknown.
+/// What the script tells.
+struct Told {
+    left: V2Left,
+    /// Paths with a name that begins with `_`, written since the newest raft snapshot: the probe reads no more than that one.
+    hidden: Vec<String>,
+}
+
+/// Asks the hosts of members that answer: one exchange with each, within `deadline`. `nonce` marks the answer. A host that gives none
+/// leaves it unknown.
 pub async fn look_up(
-    members: &mut [MemberView],
+    observation: &mut Observation,
     hosts: &BTreeMap<MemberName, Result<Host, String>>,
     (nonce, deadline): (&str, Duration),
 ) {
-    let is_silent = |view: &MemberView| view.etcd.known().is_some_and(|etcd| etcd.v2_keys.is_none());
-    let each = members.iter_mut().filter(|view| is_silent(view)).filter_map(|view| {
-        let host = hosts.get(&view.name)?.as_ref().ok()?;
-        let Seen::Known(facts) = &mut view.host else { return None };
-        Some((host, &mut facts.member.as_mut()?.data_dir))
+    let clients = &observation.clients;
+    let each = observation.inventory.members.iter_mut().map(async |view| {
+        let (host, client) = (hosts.get(&view.name)?.as_ref().ok()?, clients.get(&view.name)?);
+        let (Seen::Known(facts), Seen::Known(etcd)) = (&mut view.host, &mut view.etcd) else { return None };
+        let data_dir = &mut facts.member.as_mut()?.data_dir;
+        let told = ask(host, data_dir, (nonce, deadline)).await?;
+        let mut further = hidden_paths(&told.hidden);
+        further.retain(|path| !data_dir.v2_hidden.contains(path));
+        match &mut etcd.v2_keys {
+            None => data_dir.v2_left = Some(told.left),
+            Some(keys) => match client.v2_count_hidden(&further).await {
+                Ok(more) => *keys += more,
+                Err(error) => view.etcd = Seen::Unknown { why: error.to_string() },
+            },
+        }
+        data_dir.v2_hidden.extend(further);
+        Some(())
     });
-    join_all(each.map(async |(host, data_dir)| data_dir.v2_left = ask(host, data_dir, (nonce, deadline)).await)).await;
+    join_all(each).await;
 }
 
-async fn ask(host: &Host, data_dir: &DataDirFacts, (nonce, deadline): (&str, Duration)) -> Option<V2Left> {
+async fn ask(host: &Host, data_dir: &DataDirFacts, (nonce, deadline): (&str, Duration)) -> Option<Told> {
     let script = Script { name: "look for v2 keys", text: SCRIPT, privilege: Privilege::Elevated, deadline };
     let wal = data_dir.outer_wal_dir().map_or("", String::as_str);
     let output = host.script(&script, &[nonce, &data_dir.path, wal]).await.ok()?;
     read(&String::from_utf8_lossy(&output.stdout), nonce)
 }
 
-fn read(answer: &str, nonce: &str) -> Option<V2Left> {
-    let mut first = Vec::new();
+fn read(answer: &str, nonce: &str) -> Option<Told> {
+    let (mut first, mut hidden) = (Vec::new(), Vec::new());
     for line in answer.lines().filter_map(|line| line.strip_prefix(nonce)?.strip_prefix(' ')) {
         match line.split_once(' ')? {
+            ("hidden", path) => hidden.push(path.to_owned()),
             ("path", path) => first.push(named(path)),
             ("left", keys) => {
-                return keys.parse().ok().map(|keys| V2Left { keys, first });
+                return keys.parse().ok().map(|keys| Told { left: V2Left { keys, first }, hidden });
             }
             _ => return None,
         }
@@ -71,7 +93,7 @@ mod tests {
 
     use super::*;
 
-    fn left(data: &Path, shell: &[&str]) -> Option<V2Left> {
+    fn left(data: &Path, shell: &[&str]) -> Option<Told> {
         let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/observe/v2-left.sh");
         let output = Command::new(shell[0]).args(&shell[1..]).arg(script).arg("n0").arg(data).output().unwrap();
         assert!(output.stderr.is_empty(), "{}", String::from_utf8_lossy(&output.stderr));
@@ -112,7 +134,7 @@ mod tests {
         assert!(!here.is_empty());
         let check = |keys: u64, first: &[&str]| {
             for shell in &here {
-                let seen = left(dir.path(), shell);
+                let seen = left(dir.path(), shell).map(|told| told.left);
                 let first = first.iter().map(|&name| name.to_owned()).collect();
                 assert_eq!(seen, Some(V2Left { keys, first }), "{shell:?}");
             }
@@ -147,7 +169,9 @@ mod tests {
         check(1, &["user \"root\""]);
 
         // Written to expire, perhaps: nothing is claimed of it.
-        file("0000000000000003-0000000000000020.wal", &[("PUT", "/1/new"), ("SYNC", "")]);
+        file("0000000000000003-0000000000000020.wal", &[("PUT", "/1/_new/a"), ("SYNC", "")]);
         check(1, &["user \"root\""]);
+        // But where it would be is told: a member that serves the API can be asked.
+        assert!(here.iter().all(|shell| left(dir.path(), shell).unwrap().hidden == ["/_new"]));
     }
 }

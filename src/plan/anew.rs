@@ -18,6 +18,30 @@ pub fn check(survey: &Survey<'_>, findings: &mut Findings) {
     }
 }
 
+/// The note of a rollback or restore lies beside a data directory, and is seen also where a host has come up without the disk that was
+/// mounted there. To go on would fill the folder below it, and leave the disk half done for its next mount.
+pub fn disks_still_there(survey: &Survey<'_>, note: &Replacement, findings: &mut Findings) {
+    for (name, noted) in note.members.iter().filter(|(_, noted)| noted.was_mount_point) {
+        let Some(member) = survey.member(name) else { continue };
+        let of_none = || member.host()?.data_without_member.as_ref();
+        let data = member.facts().map(|facts| &facts.data_dir).or_else(of_none);
+        if data.is_none_or(|data| data.is_mount_point) {
+            continue;
+        }
+        let run = note.id.as_deref().unwrap_or("?");
+        findings.refuse(
+            "member-has-data",
+            Some(member.view),
+            Words {
+                seen: format!("a disk was mounted at {} when run {run} began, and none is now", noted.data_dir),
+                must: "what was begun on a member's disk is finished on it: else it comes back half done with its next mount".to_owned(),
+                fix: format!("stop {name}, mount its disk, and run this again; where the disk is lost, `quorate restore -anew BACKUP`"),
+            },
+            None,
+        );
+    }
+}
+
 /// All members had their new data when a rollback or restore was cut off: refuses where one has it no more. Started so, it would make an
 /// empty cluster with others like it.
 pub fn replaced_data_there(survey: &Survey<'_>, note: &Replacement, findings: &mut Findings) {

@@ -10,7 +10,7 @@ use crate::plan::model::{
 };
 use crate::plan::survey::{Survey, Surveyed};
 use crate::plan::target::Way;
-use crate::plan::{Input, basis, estimate as estimates, health, replacing, room, settle};
+use crate::plan::{Input, basis, estimate as estimates, health, replacing, restart, room, settle};
 use crate::spec::model::{Cluster, Verify};
 use crate::units::{Bytes, MemberName, Span, Version};
 
@@ -153,6 +153,9 @@ pub fn plan(input: &Input<'_>) -> Result<PlannedBackup, Vec<Refusal>> {
         return Err(findings.refusals);
     };
     through_quorum(&survey, &action.member, &mut findings);
+    if action.v2.is_some() {
+        restart::check_data_dir(&source, &mut findings);
+    }
     room::check_here(input, &survey, &action, &mut findings);
     if !findings.refusals.is_empty() {
         return Err(findings.refusals);
@@ -271,6 +274,7 @@ fn assemble(input: &Input<'_>, survey: &Survey<'_>, action: BackupAction, live: 
         }],
         given: Vec::new(),
         untold: Vec::new(),
+        spec_dir: None,
         later: Vec::new(),
         checks: Vec::new(),
         warnings: Vec::new(),

@@ -4,11 +4,11 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use crate::knowledge::{FlagState, Knowledge};
-use crate::observe::inventory::{CertificateFacts, MemberFacts, MemberView, OptionFact};
+use crate::observe::inventory::{CertificateFacts, MemberFacts, MemberView};
 use crate::plan::findings::{Findings, Words, whom};
 use crate::plan::survey::{Standing, Survey, Surveyed};
 use crate::plan::target::Way;
-use crate::plan::{declared, layout, service, settings};
+use crate::plan::{declared, layout, restart, service, settings};
 use crate::settings::{is_as_declared, line_to_write, live};
 use crate::spec::model::{Cluster, Member, Runtime, SettingsPolicy, Toggle};
 use crate::units::{Bytes, MemberName};
@@ -23,7 +23,7 @@ pub fn check(cluster: &Cluster, survey: &Survey<'_>, way: &Way, knowledge: &Know
             binary(member, findings);
             binary_of_others(member, findings);
             beside_the_binary(cluster, member, findings);
-            next_start(member, findings);
+            restart::check(member, findings);
         }
         // To look each up among a thousand takes a while.
         let runtime = match has_own_units {
@@ -216,54 +216,6 @@ fn binary(member: &Surveyed<'_>, findings: &mut Findings) {
             None,
         );
     }
-}
-
-/// What the next start takes into account besides the new binary.
-fn next_start(member: &Surveyed<'_>, findings: &mut Findings) {
-    if member.facts().is_some_and(|facts| facts.started_by_other) {
-        let text = format!(
-            "the unit of {0} does not start etcd itself: whether a restart brings {0} the options that it runs with now cannot be \
-             told. See that its configuration was not changed since it was started",
-            member.view.name
-        );
-        findings.warn("next-start", Some(&member.view.name), text, None);
-    }
-    let Some((facts, next)) = member.facts().and_then(|facts| Some((facts, facts.next_start.as_ref()?))) else {
-        return;
-    };
-    let Some((brings, drops)) = facts.changes_at_next_start() else { return };
-    let other_data = |name: &str| {
-        let of = |options: &[OptionFact]| {
-            let set = options.iter().find(|option| option.name == name && option.effective);
-            set.map(|option| option.value.trim_end_matches('/').to_owned())
-        };
-        let (now, then) = (of(&facts.options), of(&next.options));
-        let shown = |value: Option<String>| value.unwrap_or_else(|| "none".to_owned());
-        (now != then)
-            .then(|| format!("runs with {name} {}, and would be started with {name} {}", shown(now), shown(then)))
-    };
-    // Where it could not be told what is set, there is nothing to compare.
-    if let Some(seen) = ["data-dir", "wal-dir"].into_iter().filter(|_| !next.options.is_empty()).find_map(other_data) {
-        findings.refuse(
-            "data-at-next-start",
-            Some(member.view),
-            Words {
-                seen: format!("{} {seen}: its configuration was changed since it was started", member.view.name),
-                must: "a member that is restarted finds its data".to_owned(),
-                fix: "put that option back to what it was; to move the data, do that first, by itself: stop the member, move \
-                      it, start the member"
-                    .to_owned(),
-            },
-            None,
-        );
-        return;
-    }
-    findings.warn(
-        "next-start",
-        Some(&member.view.name),
-        format!("its configuration was changed since it was started: the restart brings {brings} and drops {drops}"),
-        None,
-    );
 }
 
 fn options_declared(

@@ -34,6 +34,7 @@ pub mod readd;
 mod releases;
 pub mod replacing;
 mod requirements;
+mod restart;
 pub mod restore;
 pub mod rollback;
 mod room;
@@ -427,6 +428,7 @@ fn assemble(input: &Input<'_>, survey: &Survey<'_>, way: &Way, findings: Finding
         rungs,
         given: Vec::new(),
         untold: Vec::new(),
+        spec_dir: None,
         later: Vec::new(),
         checks,
         warnings: findings.warnings,

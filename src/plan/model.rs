@@ -65,6 +65,9 @@ pub struct Plan {
     /// Those of these options whose values may be secret, without them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub untold: Vec<String>,
+    /// The folder of the spec when it was saved. Absolute.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub spec_dir: Option<PathBuf>,
 }
 
 /// A rung as it will be, by what is there now.

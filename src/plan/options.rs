@@ -46,11 +46,11 @@ pub fn check(cluster: &Cluster, way: &Way, members: &[Surveyed<'_>], knowledge: 
         }
         let mut can_help = findings.refusals.len() > refused;
         for rule in knowledge.config_rules(&way.to) {
-            let broken = violations((cluster, &way.to, knowledge), rule, member, &at_start);
+            let broken = violations((cluster, way, knowledge), rule, member, &at_start);
             let before = if broken.is_empty() || rewritten.is_none() {
                 Vec::new()
             } else {
-                violations((cluster, &way.to, knowledge), rule, member, &settings::at_start(facts))
+                violations((cluster, way, knowledge), rule, member, &settings::at_start(facts))
             };
             for broken in broken {
                 // Nobody runs with it yet: it is the spec that asks for it.
@@ -61,6 +61,7 @@ pub fn check(cluster: &Cluster, way: &Way, members: &[Surveyed<'_>], knowledge: 
                     ConfigRuleKind::ValueRefused { instead: Some(_), .. }
                         | ConfigRuleKind::SetInOnePlace {}
                         | ConfigRuleKind::ConfigKeyType { .. }
+                        | ConfigRuleKind::OffInConfigFile { .. }
                 );
             }
         }
@@ -327,7 +328,7 @@ fn known_gates(set: &OptionFact, known: &[String]) -> String {
 
 /// What in a member's configuration breaks a rule; one sentence each.
 fn violations(
-    (cluster, to, knowledge): (&Cluster, &Version, &Knowledge),
+    (cluster, way, knowledge): (&Cluster, &Way, &Knowledge),
     rule: &ConfigRule,
     member: &Surveyed<'_>,
     facts: &MemberFacts,
@@ -349,6 +350,13 @@ fn violations(
         ConfigRuleKind::ConfigKeyType { keys, yaml_type } => {
             config_types(facts, keys, *yaml_type).map(|(key, is)| of_type(key, is, member)).collect()
         }
+        ConfigRuleKind::ConfigKeysHaveValues { keys } => config_keys::without_value(facts, keys)
+            .map(|key| format!("{key} stands without a value in the config file of {name}"))
+            .collect(),
+        ConfigRuleKind::OffInConfigFile { .. } => config_keys::goes_off(rule, facts, &way.from)
+            .map(|option| format!("the config file of {name} does not set {option}, which is on with {}", way.from))
+            .into_iter()
+            .collect(),
         ConfigRuleKind::Needs { option, needs } => {
             let wrong = value(option).is_some() && value(needs).is_none();
             wrong.then(|| format!("{}, and {needs} is not set", shown(option))).into_iter().collect()
@@ -365,7 +373,7 @@ fn violations(
             wrong.then(|| format!("{} has mode {}", facts.data_dir.path, facts.data_dir.mode)).into_iter().collect()
         }
         ConfigRuleKind::PeerCertificatesNameHosts { unless } => {
-            if is_on(unless, facts, to, knowledge) {
+            if is_on(unless, facts, &way.to, knowledge) {
                 Vec::new()
             } else {
                 peer_certificate(cluster, member, facts)
@@ -383,7 +391,9 @@ fn violations(
         ConfigRuleKind::OneNameOfARenamedOption {} => replaced(facts, knowledge)
             .filter_map(|(option, by)| match by {
                 Replacement::Renamed { to } => {
-                    facts.option(to).map(|_| format!("{option} and {to} are both set on {name}"))
+                    // In a config file a key counts also without a value.
+                    let is_set = |set: &OptionFact| set.name == *to && (set.effective || is_in_file(set));
+                    facts.options.iter().any(is_set).then(|| format!("{option} and {to} are both set on {name}"))
                 }
                 _ => None,
             })
@@ -396,8 +406,10 @@ fn violations(
                 _ => None,
             })
             .collect(),
-        // Told option by option, with where it is set (`option-without-effect`).
-        ConfigRuleKind::UnknownConfigKeys {} | ConfigRuleKind::UnknownEnvironment {} => Vec::new(),
+        // Told option by option, with where it is set (`option-without-effect`, `option-that-guards`).
+        ConfigRuleKind::UnknownConfigKeys {}
+        | ConfigRuleKind::ConfigKeysGuard { .. }
+        | ConfigRuleKind::UnknownEnvironment {} => Vec::new(),
         of_values => wrong_values(of_values, value)
             .into_iter()
             .map(|(option, why)| match why {

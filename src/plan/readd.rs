@@ -63,6 +63,7 @@ pub fn note(survey: &Survey<'_>, member: &Surveyed<'_>, back: Back<'_>) -> Optio
         data_dir: data.path.clone(),
         wal_dir: data.outer_wal_dir().cloned(),
         was_empty: false,
+        was_mount_point: data.is_mount_point,
         copy_of: None,
         given_up: Vec::new(),
         size: data.size,

@@ -100,6 +100,12 @@ pub const RULES: &[Rule] = &[
         "Wait some seconds; if it stays so, a member does not answer /version on its peer URL.",
     ),
     check(
+        "config-value-type",
+        "What a new version reads of a config file for the first time has the type that it takes.",
+        "The running version passes such a key over, whatever stands there; the new one ends at its start.",
+        "Write the value as the refusal says, or take the key out.",
+    ),
+    check(
         "data-at-next-start",
         "A member that is restarted would use the data that it has now.",
         "Its data-dir or wal-dir was changed in its configuration since it was started: it would begin without its data, or not \
@@ -370,7 +376,7 @@ pub const RULES: &[Rule] = &[
     check(
         "next-start",
         "What a member would be started with next is what it runs with.",
-        "Its unit, environment or arguments were changed since: the restart of an upgrade would bring both changes at once.",
+        "Its unit, environment, arguments or config file were changed since: the restart of an upgrade would bring both changes at once.",
         "Restart it first, or undo the change, or be sure that it is meant.",
     ),
     check(
@@ -563,6 +569,12 @@ pub const RULES: &[Rule] = &[
         "Options that the spec declares are those that members have.",
         "What is declared is what members run with; a member is not restarted for it unless the spec lets quorate do that.",
         "Run `quorate apply` with settings = \"rewrite\" in the rollout block; or change the option by hand, or the spec.",
+    ),
+    check(
+        "start-permitted",
+        "The account that a member runs as can run its binary and read its config file.",
+        "Both are needed only when it starts: one that runs now would not come back, on either binary.",
+        "Mend the owner or the mode of the file, or of a folder above it.",
     ),
     check(
         "stop-timeout",

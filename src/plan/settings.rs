@@ -9,9 +9,9 @@ use crate::observe::inventory::{EtcdFacts, HostFacts, MemberFacts};
 use crate::observe::options::Sources;
 use crate::observe::settings::{FileEdit, KeptSettings, SettingsChange, SettingsFile};
 use crate::plan::findings::Findings;
-use crate::plan::readd;
 use crate::plan::survey::{Survey, Surveyed};
 use crate::plan::target::Way;
+use crate::plan::{config_keys, readd};
 use crate::settings::{Rewrite, Wanted, is_as_declared, live, rewrite};
 use crate::spec::model::{Cluster, SettingsPolicy};
 use crate::units::{MemberName, Sha256, Version};
@@ -32,11 +32,14 @@ pub fn proposed(cluster: &Cluster, way: &Way, member: &Surveyed<'_>, knowledge: 
     let goes_back = !readd::is_way_back(knowledge, way.live_minor(), way.to.minor());
     let facts = member.facts().filter(|_| goes_back && way.left.contains(&member.view.name))?;
     let runs = member.etcd().map(|etcd| &etcd.server_version);
-    let set = if way.goes_down() {
+    let mut set = if way.goes_down() {
         way.rung(knowledge).map(|rung| to_bear(rung, &way.to, knowledge)).unwrap_or_default()
     } else {
         to_set(member.etcd(), &way.to, knowledge)
     };
+    let stay_on = knowledge.config_rules(&way.to).filter_map(|rule| config_keys::goes_off(rule, facts, &way.from));
+    let stay_on = stay_on.filter(|option| !cluster.settings.contains_key(*option));
+    set.extend(stay_on.map(|option| (option.to_owned(), "true".to_owned())));
     let wanted = Wanted { set, declared: declared(cluster, &way.to, knowledge) };
     Some(rewrite(&at_start(facts), (runs, &way.to), &wanted, knowledge))
 }

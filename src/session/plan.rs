@@ -90,7 +90,7 @@ impl Session {
         }
         let lowest = members.iter().filter_map(|view| view.etcd.known()).map(|etcd| etcd.server_version.minor()).min();
         if lowest.is_some_and(|lowest| self.modules.knowledge.ends_v2_content(lowest, &self.cluster.version)) {
-            v2_left::look_up(members, &live.hosts, (&new_id(), PROBE_DEADLINE.duration())).await;
+            v2_left::look_up(&mut live.observation, &live.hosts, (&new_id(), PROBE_DEADLINE.duration())).await;
         }
         let (held, creation) = (self.held(), self.creation());
         let inventory = &live.observation.inventory;

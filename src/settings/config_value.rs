@@ -1,7 +1,7 @@
 //! An option as a version wants it in a config file: under which key, and of which type. Under another key it is ignored without a
 //! word; of another type it ends the server, and no flag parser tells either beforehand.
 
-use crate::knowledge::{ConfigRuleKind, FlagKind, Knowledge, YamlType};
+use crate::knowledge::{ConfigRuleKind, Flag, FlagKind, Knowledge, YamlType};
 use crate::observe::config_file::Entry;
 use crate::units::{GoDuration, Version};
 
@@ -64,4 +64,19 @@ fn wanted_type(key: &str, to: &Version, knowledge: &Knowledge) -> Option<YamlTyp
 /// Whether the value has to be written otherwise for a version, as in quotes.
 pub fn is_of_wrong_type(entry: &Entry, to: &Version, knowledge: &Knowledge) -> bool {
     wanted_type(&entry.key, to, knowledge).is_some_and(|wanted| !wanted.takes(entry.yaml_type))
+}
+
+/// What an option has to be in a config file, in words, where a value of the type `is` will not do. Keys that have a rule of their own
+/// are judged by that.
+#[must_use]
+pub fn type_wanted(flag: &Flag, is: &str, to: &Version, knowledge: &Knowledge) -> Option<&'static str> {
+    let (fits, wanted) = match flag.kind {
+        FlagKind::Bool => (is == "bool", "true or false, without quotes"),
+        FlagKind::Int | FlagKind::Int64 | FlagKind::Uint | FlagKind::Uint64 => {
+            (matches!(is, "int" | "float"), "a number without quotes")
+        }
+        FlagKind::Duration => (matches!(is, "int" | "float"), "a number of nanoseconds"),
+        FlagKind::String | FlagKind::Value | FlagKind::Ignored => (!matches!(is, "list" | "map"), "one text"),
+    };
+    (!fits && wanted_type(flag.key(), to, knowledge).is_none()).then_some(wanted)
 }

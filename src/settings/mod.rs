@@ -21,6 +21,6 @@ mod tests;
 mod unit;
 mod unit_variables;
 
-pub use config_value::line_to_write;
+pub use config_value::{line_to_write, type_wanted};
 pub use decide::{FEATURE_GATES, gates, is_as_declared, live, older_form};
 pub use member::{Rewrite, Unfit, Wanted, rewrite};

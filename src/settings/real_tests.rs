@@ -1,26 +1,31 @@
 //! Keys and types of the config file are those of the programs themselves.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
 use serde_json::json;
 
 use crate::etcd::testing;
-use crate::knowledge::{Flag, FlagKind};
+use crate::knowledge::{ConfigRuleKind, Flag, FlagKind};
 use crate::plan::testing::{KNOWLEDGE, version};
 use crate::settings::config_file::with_another;
 
 /// A server that has read its file ends at this, before it listens anywhere.
 const NO_DATA: &str = "data-dir: /dev/null/none\n";
 
-/// What it says where a value of the file is not of the type that it reads.
-fn complaint(etcd: &Path, text: &str) -> Option<String> {
+/// What it says to a config file.
+fn said_to(etcd: &Path, text: &str) -> String {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, text).unwrap();
     let mut command = Command::new(etcd);
     let output = command.arg("--config-file").arg(file.path()).env_clear().stdin(Stdio::null()).output().unwrap();
-    let said = String::from_utf8_lossy(&[output.stderr, output.stdout].concat()).into_owned();
-    said.contains("cannot unmarshal").then_some(said)
+    String::from_utf8_lossy(&[output.stderr, output.stdout].concat()).into_owned()
+}
+
+/// What it says where a value of the file is not of the type that it reads.
+fn complaint(etcd: &Path, text: &str) -> Option<String> {
+    Some(said_to(etcd, text)).filter(|said| said.contains("cannot unmarshal"))
 }
 
 /// No option takes a map: a server that does not mind one does not look at that key.
@@ -54,5 +59,31 @@ fn each_version_reads_the_keys_that_are_known_of_it_as_they_are_written() {
             }
         }
         assert_eq!(complaint(&etcd, &all), None, "{text}: {all}");
+    }
+}
+
+/// Whether it reads a file with these keys, each without a value, to the end: there it finds fault with the election timeout.
+fn bears_empty(etcd: &Path, keys: &[&str]) -> bool {
+    let empty: String = keys.iter().map(|key| format!("{key}:\n")).collect();
+    said_to(etcd, &format!("{empty}{NO_DATA}election-timeout: 999999\n")).contains("too long")
+}
+
+#[test]
+fn each_version_ends_on_just_the_empty_keys_that_are_known_of_it() {
+    for text in ["3.4.23", "3.5.33", "3.6.14", "3.7.1"] {
+        let Some(release) = testing::release(text) else { continue };
+        let (etcd, version) = (release.join("etcd"), version(text));
+        let of_rules = KNOWLEDGE.config_rules(&version).filter_map(|rule| match &rule.rule {
+            ConfigRuleKind::ConfigKeysHaveValues { keys } => Some(keys),
+            _ => None,
+        });
+        let fatal: Vec<&str> = of_rules.flatten().map(String::as_str).collect();
+        assert_eq!(fatal.iter().find(|key| bears_empty(&etcd, &[key])), None, "{text}");
+        let tops = KNOWLEDGE.flags().iter().filter_map(|flag| flag.key().split('.').next());
+        let others: BTreeSet<&str> =
+            tops.filter(|key| !fatal.contains(key) && !["data-dir", "election-timeout"].contains(key)).collect();
+        // Old and new names are not borne together, with a value or without.
+        let (old, new): (Vec<&str>, Vec<&str>) = others.into_iter().partition(|key| key.starts_with("experimental-"));
+        assert!([old, new].iter().all(|keys| bears_empty(&etcd, keys)), "{text}");
     }
 }

@@ -222,6 +222,7 @@ fn plan(kind: Kind, basis: Basis, from: Option<&str>, to: &str) -> Plan {
         rungs: Vec::new(),
         given: Vec::new(),
         untold: Vec::new(),
+        spec_dir: None,
         later: Vec::new(),
         checks: vec![
             check("members-healthy", CheckOutcome::Passed, "all 3 members are healthy, no alarm is raised"),
@@ -506,6 +507,7 @@ fn replacement() -> Replacement {
         let data = "/var/lib/etcd".to_owned();
         let change = MemberReplacement {
             was_empty: false,
+            was_mount_point: false,
             copy_of: Some(DataCopy { data: format!("{data}.quorate-20260102T030405Z-0a0b0c0d-v3.1.20"), wal: None }),
             given_up: Vec::new(),
             data_dir: data,

@@ -65,7 +65,14 @@ pub enum RunState {
 impl RunRecord {
     /// How it ended, with what to do where it has not.
     pub(super) fn how_it_ended(&self) -> (Tone, String) {
-        let (tone, how) = ended(&self.state);
+        let (tone, mut how) = ended(&self.state);
+        if matches!(self.state, RunState::Died { .. }) {
+            how.push_str(match self.kind {
+                Some(Kind::Rollback) => "; `quorate rollback` goes on with it",
+                Some(Kind::Restore) => "; `quorate restore` goes on with it",
+                _ => "; `quorate plan` shows what is left",
+            });
+        }
         match &self.again {
             Some(again) => (tone, again.told_in(&how)),
             None => (tone, how),
@@ -186,7 +193,7 @@ pub(super) fn ended(state: &RunState) -> (Tone, String) {
                 Some(signal) => format!("ended at once{begun}, after {signal} had asked it to stop"),
                 None => format!("ended without a word{begun}: the controller died"),
             };
-            (Tone::Bad, format!("{why}; `quorate plan` shows what is left"))
+            (Tone::Bad, why)
         }
         RunState::Unreadable { reason } => (Tone::Bad, format!("cannot be read: {reason}")),
     }
@@ -298,7 +305,7 @@ pub(super) fn summary(
     summary.unexpected = unexpected.unwrap_or_default().to_vec();
     summary.took_ms = record.took_ms.unwrap_or_default();
     if let RunState::Ended { ending } = &record.state {
-        summary.ending = Some(ending.clone());
+        summary.end(ending, Duration::from_millis(summary.took_ms));
     }
     Some(summary)
 }

@@ -26,8 +26,10 @@ pub fn import_json(file: &Path, cluster: &str, imported: &Imported) -> Value {
 #[must_use]
 pub fn import_text(file: &Path, cluster: &str, imported: &Imported, plan: &str, style: Style) -> String {
     let mut page = Page::new(style);
+    // Only where there is nothing to do do all of them run it.
+    let at = if imported.problems.is_empty() { "at" } else { "declared at" };
     let what = format!(
-        "Wrote {}: cluster {cluster}, {} at {}: {}.",
+        "Wrote {}: cluster {cluster}, {} {at} {}: {}.",
         file.display(),
         count(imported.members.len(), "member", "members"),
         imported.version,

@@ -307,6 +307,7 @@ fn done(detail: &Detail, doing: &str) -> String {
         Detail::FirstWrite { revision } => {
             format!("{FIRST_KEY} was put and deleted; every member has revision {}", grouped(revision.0))
         }
+        Detail::V2KeysDeleted { keys: 1 } => "1 key of the v2 API was deleted; none is left".to_owned(),
         Detail::V2KeysDeleted { keys } => format!("{} keys of the v2 API were deleted; none is left", grouped(*keys)),
         Detail::RaftSnapshots { no_ops, reached } => {
             let each = reached.iter().map(|(member, index)| format!("{member} {}", grouped(index.0)));

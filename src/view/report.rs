@@ -196,7 +196,7 @@ fn next(of: &ReportOf<'_>, summary: Option<&RunSummary>) -> Vec<String> {
         Some(Ending::Interrupted { .. }) => vec![format!("run {again}: it looks at what is there, and finishes")],
         Some(Ending::Failed { todo, rolled_back, .. }) => {
             let back = rolled_back.as_ref().map(|member| format!("nothing there: {}", runs_as_before(summary, member)));
-            back.into_iter().chain(todo.iter().map(|what| summary.again.told_in(what))).collect()
+            back.into_iter().chain(todo.iter().cloned()).collect()
         }
         None => vec![format!("`quorate plan` shows what is left; {again} goes on")],
     }

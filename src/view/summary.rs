@@ -146,7 +146,12 @@ impl RunSummary {
     }
 
     pub fn end(&mut self, ending: &Ending, took: Duration) {
-        self.ending = Some(ending.clone());
+        let mut ending = ending.clone();
+        // Who reads JSON gets the very commands that a person does.
+        if let Ending::Failed { todo, .. } = &mut ending {
+            todo.iter_mut().for_each(|what| *what = self.again.told_in(what));
+        }
+        self.ending = Some(ending);
         self.took_ms = u64::try_from(took.as_millis()).unwrap_or(u64::MAX);
     }
 
@@ -361,11 +366,7 @@ fn write_ending(page: &mut Page, summary: &RunSummary) {
                 row(page, "cause", &format!("{}: {}", log.member, causes.join("; ")));
             }
             for (place, what) in todo.iter().enumerate() {
-                row(
-                    page,
-                    if place == 0 { "do" } else { "" },
-                    &format!("{}. {}", place + 1, summary.again.told_in(what)),
-                );
+                row(page, if place == 0 { "do" } else { "" }, &format!("{}. {what}", place + 1));
             }
         }
         Some(Ending::Succeeded) => {

@@ -35,6 +35,21 @@ fn apply_asks_nobody_where_nobody_is() {
     assert!(said.contains("`quorate apply -var etcd_version=3.2.32 -auto-approve`"), "{said}");
 }
 
+/// Without its limit, or its backup, the command that is advised would do something else.
+#[test]
+fn what_is_advised_without_a_question_is_what_was_asked_for() {
+    let folder = Folder::new();
+    std::fs::write(folder.path().join("main.hcl"), SPEC).unwrap();
+    for (asked, advised) in [
+        (["apply", "-until=3.2"], "`quorate apply -var etcd_version=3.3.27 -until=3.2 -auto-approve`"),
+        (["apply", "-until=3.2"], "`quorate plan -var etcd_version=3.3.27 -until=3.2 -out=FILE`"),
+        (["restore", "b1"], "`quorate restore -var etcd_version=3.3.27 b1 -auto-approve`"),
+    ] {
+        let said = stderr(&run(&folder, &[asked[0], "-var", "etcd_version=3.3.27", asked[1]]));
+        assert!(said.contains(advised), "{said}");
+    }
+}
+
 #[test]
 fn a_saved_plan_is_shown() {
     let folder = Folder::new();

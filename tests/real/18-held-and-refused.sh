@@ -67,8 +67,11 @@ kill -INT "$RUN"
 run_ended 130
 assert_eq "$(versions)" "1 3.1.20 2 3.2.32"
 plan_says 'the run stops here (hold_before = "no-return")'
-run_expect 0 quorate apply -auto-approve -var release=3.2.32
+# A saved plan may be applied anywhere; what goes on from it needs the spec.
+run_expect 0 quorate plan -var release=3.2.32 "-out=$WORK/saved"
+run_expect 0 "$QUORATE" apply "$WORK/saved"
 assert_contains "$OUT" "Held after"
+assert_contains "$OUT" "quorate -chdir=$(cd "$SPEC" && pwd -P) apply -var release=3.2.32"
 assert_eq "$(versions)" "1 3.1.20 2 3.2.32" "after the hold"
 # What was staged by the run before is not sent again, nor said to be.
 assert_eq "$(jq -c 'select(.effect.effect == "stage" and .entry == "outcome") | .result.detail | [.bytes, .already_there]' "$(journal)")" "[0,1]"

@@ -132,7 +132,7 @@ with_a_user() {
   keep plan
   run_expect 0 "$QUORATE" show -json "$WORK/said/saved"
   keep show
-  run_expect 0 quorate apply "$WORK/said/saved" -var release=3.2.32
+  run_expect 0 quorate apply "$WORK/said/saved"
   keep apply
   note_done "3.2.32: "
   assert_contains "$OUT" "trial restore"

@@ -135,7 +135,7 @@ with_v2_keys() {
   run_expect 0 quorate apply -auto-approve -var release=3.6.14 -var settings_policy=rewrite -var v2_content=delete
   stop_writer keys
   assert_contains "$OUT" "1 key of the v2 API (\"/left\") is in the members' data, and no API shows it"
-  assert_contains "$OUT" "1 keys of the v2 API were deleted"
+  assert_contains "$OUT" "1 key of the v2 API was deleted"
   at_version 3.6.14
 }
 
@@ -154,14 +154,14 @@ with_v2_keys_out_of_sight() {
   apply 3.5.33 -var settings_policy=rewrite -var 'settings={ snapshot-count = "2000", enable-v2 = "true" }'
   assert_contains "$(curl -fsS -m 5 "$(endpoint m2)/v2/keys/left")" '"value":"x"'
   run_expect 0 quorate apply -auto-approve -var release=3.6.14 -var settings_policy=rewrite -var v2_content=delete
-  assert_contains "$OUT" "1 keys of the v2 API were deleted"
+  assert_contains "$OUT" "1 key of the v2 API was deleted"
   at_version 3.6.14
 }
 
 # Keys that all members serve: refused, until the spec gives them up; then they are in a backup, and gone.
 given_up() {
   local member given=(-var release=3.6.14 -var settings_policy=rewrite -var v2_content=delete) runs
-  use_process_spec given_up 'soak = "0s"' 'verify = "hash"' 'settings = { snapshot-count = "2000" }'
+  use_process_spec given_up 'soak = "0s"' 'verify = "hash"' 'settings = { snapshot-count = "200" }'
   apply 3.5.33
   etcdctl3 put begun yes >/dev/null
   for member in m1 m2 m3; do
@@ -170,7 +170,9 @@ given_up() {
     start_by_hand "$member"
     wait_for 20 "$member answers" answers "$member"
   done
-  curl -fsS -m 5 -o /dev/null -X PUT -d value=x "$(endpoint m1)/v2/keys/a%20dir/key"
+  # Often enough for a raft snapshot: what follows is in the log alone.
+  curl -fsS -m 60 -X PUT -d value=x "$(endpoint m1)/v2/keys/a%20dir/key?time=[1-210]" >/dev/null
+  wait_for 20 "a raft snapshot" compgen -G "$SPEC/members/m1/data/member/snap/*.snap"
   curl -fsS -m 5 -o /dev/null -X PUT -d value=x "$(endpoint m1)/v2/keys/key"
   # No listing shows what begins with _: fleet kept all of its units there.
   curl -fsS -m 5 -o /dev/null -X PUT -d value=x "$(endpoint m1)/v2/keys/_coreos.com/fleet/job/a"

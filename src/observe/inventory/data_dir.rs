@@ -68,6 +68,9 @@ pub struct DataDirFacts {
     /// There is that note, and the data lacks the mark of what a replacement puts in place.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub not_put_in_place: bool,
+    /// A disk is mounted right there: what lies beside the directory is on another one, and is seen without it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_mount_point: bool,
     /// Runs that have moved data aside here, to put other data in its place.
     #[serde(default)]
     pub set_aside: Vec<String>,

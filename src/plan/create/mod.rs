@@ -217,6 +217,7 @@ pub(super) fn assemble(
         }],
         given: Vec::new(),
         untold: Vec::new(),
+        spec_dir: None,
         later: Vec::new(),
         checks: findings.checks,
         warnings: findings.warnings,

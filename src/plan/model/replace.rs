@@ -105,6 +105,9 @@ pub struct MemberReplacement {
     /// It had no data that could be moved aside.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub was_empty: bool,
+    /// A disk was mounted at the data directory.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub was_mount_point: bool,
     /// The rollback point whose copy takes the place. It is copied, never moved, so that it stays usable until the end.
     /// `None`: what takes the place lies ready already (a restored directory).
     pub copy_of: Option<DataCopy>,

@@ -281,6 +281,7 @@ fn assemble(
         }],
         given: Vec::new(),
 untold: Vec::new(),
+        spec_dir: None,
         later: Vec::new(),
         checks,
         warnings: findings.warnings,

@@ -116,7 +116,9 @@ pub(super) fn check(
     (members, to_make): (&BTreeMap<MemberName, RestoreMember>, &[CreateAction]),
     findings: &mut Findings,
 ) {
-    if !replaces(note) {
+    let before = findings.refusals.len();
+    anew::disks_still_there(survey, note, findings);
+    if !replaces(note) && findings.refusals.len() == before {
         anew::replaced_data_there(survey, note, findings);
         if let Some(made) = to_make.first() {
             lost_while_starting(made, from.backup, findings);
@@ -172,10 +174,13 @@ pub(super) fn replacement(
     let to = from.input.cluster.version.clone();
     let surveyed = |name: &MemberName| survey.member(name);
     let of = |(name, member): (&MemberName, &RestoreMember)| {
+        let data = surveyed(name).and_then(|member| member.facts()).map(|facts| &facts.data_dir);
+        let of_none = || surveyed(name)?.host()?.data_without_member.as_ref();
         let replacement = MemberReplacement {
             data_dir: member.data_dir.clone(),
             wal_dir: member.wal_dir.clone(),
-            was_empty: !surveyed(name).and_then(|member| member.facts()).is_some_and(|facts| facts.data_dir.has_member),
+            was_empty: !data.is_some_and(|data| data.has_member),
+            was_mount_point: data.or_else(of_none).is_some_and(|data| data.is_mount_point),
             size: from.backup.size(),
             copy_of: None,
             given_up: Vec::new(),

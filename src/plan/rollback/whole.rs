@@ -71,6 +71,7 @@ pub fn finish(from: &RollbackInput<'_>, survey: &Survey<'_>, note: &Replacement)
     if note.members.len() != survey.members.len() {
         replacing::refuse_wrong(&["the note speaks of other members than the spec declares".to_owned()], &mut findings);
     }
+    anew::disks_still_there(survey, note, &mut findings);
     if let Some(asked) = from.asked.to.as_ref().filter(|asked| **asked != note.to) {
         refuse_other_target(asked, note, &mut findings);
     }
@@ -290,6 +291,7 @@ fn replacements(
                 data_dir: facts.data_dir.path.clone(),
                 wal_dir: facts.data_dir.outer_wal_dir().cloned(),
                 was_empty: !facts.data_dir.has_member,
+                was_mount_point: facts.data_dir.is_mount_point,
                 copy_of: Some(DataCopy { data: point.path.clone(), wal: point.wal_path.clone() }),
                 given_up: points::taken_after(member, point).map(|later| later.path.clone()).collect(),
                 size: hosts::rollback_point_size(facts),

@@ -5,6 +5,7 @@ mod anew;
 mod authentication;
 pub(crate) mod builders;
 mod climbs;
+mod config_file;
 mod creation;
 mod descents;
 mod down;

@@ -58,9 +58,10 @@ fn what_takes_its_place_is_written_now_only_where_the_present_version_takes_it()
 fn an_option_under_its_old_and_its_new_name() {
     let key = |key: &str| OptionSource::ConfigFile { key: key.to_owned(), yaml_type: "string".to_owned() };
     let to_3_6 = healthy("3.5.33").to("3.6.14");
+    let span = |key: &str| OptionSource::ConfigFile { key: key.to_owned(), yaml_type: "int".to_owned() };
     let old = "experimental-corrupt-check-time";
-    let both = to_3_6.clone().option_from("m1", old, "4h", key(old));
-    let both = both.option_from("m1", "corrupt-check-time", "4h", key("corrupt-check-time"));
+    let both = to_3_6.clone().option_from("m1", old, "4h", span(old));
+    let both = both.option_from("m1", "corrupt-check-time", "4h", span("corrupt-check-time"));
     assert_snapshot!(both.refused("old-and-new-name-together"));
     let old = "experimental-initial-corrupt-check";
     let gated = to_3_6.option_from("m1", old, "true", key(old));
@@ -111,7 +112,9 @@ fn an_empty_option_is_none() {
 fn a_removed_option_in_the_config_file() {
     let key = "client-transport-security.ca-file".to_owned();
     let source = OptionSource::ConfigFile { key, yaml_type: "string".to_owned() };
+    let gateway = OptionSource::ConfigFile { key: "enable-grpc-gateway".to_owned(), yaml_type: "bool".to_owned() };
     let set = to_3_4()
+        .option_from("m1", "enable-grpc-gateway", "true", gateway)
         .option_from("m1", "ca-file", "/etc/etcd/ca.crt", source)
         .facts("m1", |facts| facts.config_file = Some("/etc/etcd/etcd.yml".to_owned()));
     assert_snapshot!(set.refused("option-that-guards"));

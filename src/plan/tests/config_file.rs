@@ -1,0 +1,67 @@
+//! Config files that one version runs with, and the next one reads otherwise.
+
+use super::builders::*;
+use crate::observe::config_file;
+use crate::observe::settings::{SettingsFile, SettingsKind};
+use crate::plan::model::Action;
+use crate::plan::testing::{KNOWLEDGE, version};
+use crate::spec::model::SettingsPolicy;
+
+const PATH: &str = "/etc/etcd.yml";
+
+/// m1 has a config file with its options, and these lines.
+fn with_lines(from: &str, to: &str, lines: &str) -> Situation {
+    healthy(from).to(to).facts("m1", |facts| {
+        let own: String = facts.options.iter().map(|set| format!("{}: \"{}\"\n", set.name, set.value)).collect();
+        let text = own + lines;
+        facts.options = config_file::options(&config_file::parse(&text).unwrap(), Some(&version(from)), &KNOWLEDGE);
+        facts.args = vec![format!("--config-file={PATH}")];
+        facts.config_file = Some(PATH.to_owned());
+        facts.files = vec![SettingsFile { path: PATH.to_owned(), kind: SettingsKind::ConfigFile, text }];
+    })
+}
+
+#[test]
+fn the_gateway_does_not_go_off_unasked() {
+    let refused = with_lines("3.3.27", "3.4.23", "").refused("gateway-off-in-config-file");
+    assert!(refused.contains("+enable-grpc-gateway: true"), "{refused}");
+    with_lines("3.3.27", "3.4.23", "enable-grpc-gateway: false\n").plan().unwrap();
+    // It is off already.
+    with_lines("3.4.23", "3.4.45", "").plan().unwrap();
+}
+
+#[test]
+fn the_gateway_is_kept_on_where_settings_may_be_rewritten() {
+    let rewriting =
+        with_lines("3.3.27", "3.4.23", "").declared(|cluster| cluster.rollout.settings = SettingsPolicy::Rewrite);
+    let plan = rewriting.plan().unwrap();
+    let changes = plan.steps().filter_map(|step| match &step.action {
+        Action::Member(action) => Some(action.settings.as_ref()?.diff()),
+        _ => None,
+    });
+    let lines: Vec<String> = changes.flatten().collect();
+    assert_eq!(lines.iter().filter(|line| *line == "+enable-grpc-gateway: true").count(), 1, "{lines:?}");
+}
+
+#[test]
+fn clients_are_not_locked_out_by_a_key_that_was_ignored() {
+    let lines = "client-transport-security:\n  allowed-cn: [m1]\n";
+    with_lines("3.4.45", "3.5.33", lines).refused("option-that-guards");
+    with_lines("3.5.33", "3.6.14", lines).plan().unwrap();
+}
+
+#[test]
+fn what_the_new_version_ends_on_is_refused_while_all_run() {
+    for (lines, rule) in [
+        ("peer-transport-security:\n  # cert-file: /a\n", "peer-section-not-empty"),
+        ("experimental-initial-corrupt-check:\n", "experimental-keys-not-empty"),
+        ("experimental-compaction-batch-limit: 100\ncompaction-batch-limit:\n", "old-and-new-name-together"),
+        ("corrupt-check-time: 10m\n", "config-value-type"),
+        ("feature-gates:\n  InitialCorruptCheck: true\n", "config-value-type"),
+    ] {
+        with_lines("3.5.33", "3.6.14", lines).refused(rule);
+    }
+    let fitting =
+        "corrupt-check-time: 600000000000\nfeature-gates: InitialCorruptCheck=true\nclient-transport-security:\n";
+    with_lines("3.5.33", "3.6.14", fitting).plan().unwrap();
+}
