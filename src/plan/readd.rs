@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 
 use crate::knowledge::{Knowledge, MixedRollback, Rung};
 use crate::observe::inventory::ListedMember;
+use crate::observe::settings::SettingsChange;
 use crate::plan::findings::{Findings, Words, whom};
 use crate::plan::model::{
     Action, BinaryChange, Gate, MemberAction, MemberReplacement, Operation, Plan, REPLACEMENT_FORMAT, Refusal,
@@ -18,7 +19,7 @@ use crate::plan::rollback::{self, Asked, RollbackInput, declared_well};
 use crate::plan::survey::{Standing, Survey, Surveyed};
 use crate::plan::target::{Direction, Way};
 use crate::plan::upgrade::{Ingredients, Numbered, finish_at, served_gates};
-use crate::plan::{Input, estimate, health, replacing, rung};
+use crate::plan::{Input, estimate, health, replacing, rung, settings};
 use crate::spec::model::{OnFailure, Toggle};
 use crate::units::{MemberName, Minor, Span, Version};
 
@@ -35,11 +36,12 @@ pub fn is_way_back(knowledge: &Knowledge, low: Minor, high: Minor) -> bool {
     low < high && knowledge.rung(low, high).is_some_and(|rung| rung.rollback.mixed == MixedRollback::RemoveAndReadd)
 }
 
-/// Back from which version to which, and what becomes of the binary.
+/// Back from which version to which, and what becomes of the binary and of the files that set its options.
 pub struct Back<'a> {
     pub from: &'a Version,
     pub to: &'a Version,
     pub binary: Option<BinaryChange>,
+    pub settings: Option<SettingsChange>,
 }
 
 /// The change of a binary, undone.
@@ -68,7 +70,7 @@ pub fn note(survey: &Survey<'_>, member: &Surveyed<'_>, back: Back<'_>) -> Optio
         given_up: Vec::new(),
         size: data.size,
         binary: Some(back.binary?),
-        settings: None,
+        settings: back.settings,
     };
     Some(Box::new(Replacement {
         format: REPLACEMENT_FORMAT,
@@ -109,19 +111,21 @@ pub fn needed(
     if !is_touched || !is_way_back(knowledge, to.minor(), runs.minor()) {
         return None;
     }
-    note(survey, member, Back { from: runs, to, binary: Some(binary.clone()) })
+    note(survey, member, Back { from: runs, to, binary: Some(binary.clone()), settings: settings::back(member, to) })
 }
 
 /// In this order: the old binary is in place before the data goes, so that whoever starts the member meanwhile (a reboot) starts
 /// nothing new; and the old id is gone before anything empty could be started.
-pub fn operations(ready_timeout: Span) -> Vec<Operation> {
-    vec![
-        Operation::LeaveCluster,
+pub fn operations(settings: Option<&SettingsChange>, ready_timeout: Span) -> Vec<Operation> {
+    let mut operations = vec![Operation::LeaveCluster];
+    operations.extend(settings.map(|_| Operation::RewriteSettings));
+    operations.extend([
         Operation::SwapBinary,
         Operation::JoinCluster,
         Operation::SetDataAside,
         Operation::StartJoining { timeout: ready_timeout },
-    ]
+    ]);
+    operations
 }
 
 /// Before the first step of the rung: that the way back can be gone, and what is said of the last member.
@@ -273,6 +277,7 @@ fn finish_step(
         .etcd()
         .is_some_and(|etcd| etcd.server_version == note.to && etcd.member_id != before.id && etcd.unhealthy.is_none());
     let start = Operation::StartJoining { timeout: rollout.ready_timeout };
+    let settings = note.members.get(name).and_then(|place| place.settings.clone()).filter(|_| !has_joined);
     let mut operations = Vec::new();
     if has_joined {
         operations.push(start);
@@ -280,7 +285,7 @@ fn finish_step(
         if matches!(member.standing, Standing::Serving { .. } | Standing::Silent { .. }) {
             operations.push(Operation::Stop { timeout: rollout.stop_timeout });
         }
-        operations.extend(self::operations(rollout.ready_timeout));
+        operations.extend(self::operations(settings.as_ref(), rollout.ready_timeout));
     }
     let others =
         from.survey.members.iter().map(|member| member.view.name.clone()).filter(|other| other != name).collect();
@@ -297,7 +302,7 @@ fn finish_step(
         operations,
         on_failure: OnFailure::Halt,
         readd: Some(Box::new(note.clone())),
-        settings: None,
+        settings,
     };
     let why = format!(
         "a run ({}) was cut off while {name} left the cluster and joined it again with {}: what is left of that is done",

@@ -8,10 +8,10 @@ use crate::knowledge::{Check, FlagState, Knowledge, Rung};
 use crate::observe::inventory::{EtcdFacts, HostFacts, MemberFacts};
 use crate::observe::options::Sources;
 use crate::observe::settings::{FileEdit, KeptSettings, SettingsChange, SettingsFile};
+use crate::plan::config_keys;
 use crate::plan::findings::Findings;
 use crate::plan::survey::{Survey, Surveyed};
 use crate::plan::target::Way;
-use crate::plan::{config_keys, readd};
 use crate::settings::{Rewrite, Wanted, is_as_declared, live, rewrite};
 use crate::spec::model::{Cluster, SettingsPolicy};
 use crate::units::{MemberName, Sha256, Version};
@@ -26,11 +26,9 @@ pub fn at_start(facts: &MemberFacts) -> Cow<'_, MemberFacts> {
     }
 }
 
-/// What the settings of a member that is not done become for the way's end. `None` where a member goes back only by joining its
-/// cluster again, which puts no file back.
+/// What the settings of a member that is not done become for the way's end.
 pub fn proposed(cluster: &Cluster, way: &Way, member: &Surveyed<'_>, knowledge: &Knowledge) -> Option<Rewrite> {
-    let goes_back = !readd::is_way_back(knowledge, way.live_minor(), way.to.minor());
-    let facts = member.facts().filter(|_| goes_back && way.left.contains(&member.view.name))?;
+    let facts = member.facts().filter(|_| way.left.contains(&member.view.name))?;
     let runs = member.etcd().map(|etcd| &etcd.server_version);
     let mut set = if way.goes_down() {
         way.rung(knowledge).map(|rung| to_bear(rung, &way.to, knowledge)).unwrap_or_default()

@@ -391,8 +391,13 @@ fn member_step(from: &Ingredients<'_>, member: &Surveyed<'_>, is_first: bool, st
 /// Where a swap of the binary is no way back, the step says which is.
 pub fn with_way_back(from: &Ingredients<'_>, member: &Surveyed<'_>, action: MemberAction) -> MemberAction {
     let by_readding = readd::is_way_back(from.knowledge, action.from.minor(), action.to.minor());
-    let back = readd::Back { from: &action.to, to: &action.from, binary: readd::reversed(&action.binary) };
-    let readd = if by_readding { readd::note(from.survey, member, back) } else { None };
+    let back = || readd::Back {
+        from: &action.to,
+        to: &action.from,
+        binary: readd::reversed(&action.binary),
+        settings: action.settings.as_ref().map(SettingsChange::reversed),
+    };
+    let readd = if by_readding { readd::note(from.survey, member, back()) } else { None };
     MemberAction { readd, ..action }
 }
 

@@ -9,7 +9,7 @@ use super::again::Again;
 use super::availability::{answers_sentence, stall_sentence};
 use super::page::{Page, Style, Tone, cell};
 use super::phrases::{effect, effect_name, title};
-use super::words::{checks, count, grouped, lasting, milliseconds};
+use super::words::{checks, count, grouped, lasting, listed, milliseconds};
 use crate::execute::availability::{Answers, Measured};
 use crate::execute::event::{Event, KnownCause, UnexpectedLines};
 use crate::execute::journal::{Detail, Effect, EffectResult, Ending, Entry, Line};
@@ -54,6 +54,9 @@ pub struct RunSummary {
     /// The declared version, where this run does not lead to it and no other follows by itself.
     #[serde(skip)]
     pub still_declared: Option<Version>,
+    /// Members that a rollback leaves on the newer minor: one that finishes a re-adding does nothing else.
+    #[serde(skip)]
+    pub not_back: Vec<MemberName>,
     /// What goes on with it, should it end before it is done.
     #[serde(skip)]
     pub again: Again,
@@ -132,6 +135,7 @@ impl RunSummary {
             still_declared: Some(plan.declared.version.clone())
                 .filter(|_| matches!(plan.kind, Kind::Upgrade | Kind::Rollback) && plan.later.is_empty())
                 .filter(|declared| *declared != plan.summary.to),
+            not_back: not_back(plan),
             again,
             members: plan.declared.members.len(),
         }
@@ -265,6 +269,18 @@ pub(super) fn write_summary(page: &mut Page, summary: &RunSummary, logs: bool) {
     }
 }
 
+fn not_back(plan: &Plan) -> Vec<MemberName> {
+    if plan.kind != Kind::Rollback || plan.readding().is_none() {
+        return Vec::new();
+    }
+    let has_step = |name: &MemberName| {
+        plan.steps().any(|step| matches!(&step.action, Action::Member(action) if action.member == *name))
+    };
+    let is_newer = |version: &Version| version.minor() > plan.summary.to.minor();
+    let newer = plan.basis.members.iter().filter(|(_, member)| member.server_version.as_ref().is_some_and(is_newer));
+    newer.map(|(name, _)| name.clone()).filter(|name| !has_step(name)).collect()
+}
+
 pub(super) fn row(page: &mut Page, label: &str, text: &str) {
     page.row(2, &[cell(Tone::Faint, label, LABEL)], Tone::Plain, text);
 }
@@ -284,6 +300,9 @@ pub(super) fn ending_sentence(summary: &RunSummary) -> (Tone, String) {
                 Kind::Upgrade if summary.only_starts => "is started".to_owned(),
                 Kind::Upgrade | Kind::Downgrade | Kind::NothingToDo => format!("is at {to}"),
                 Kind::Backup => "is backed up".to_owned(),
+                Kind::Rollback if !summary.not_back.is_empty() => {
+                    format!("has all its members again, and is not back at {to} yet")
+                }
                 Kind::Rollback => format!("is back at {to}"),
                 Kind::Restore => format!("is restored, at {to}"),
             };
@@ -372,6 +391,10 @@ fn write_ending(page: &mut Page, summary: &RunSummary) {
         Some(Ending::Succeeded) => {
             let apply = || summary.again.as_command("apply").in_words();
             match &summary.still_declared {
+                _ if !summary.not_back.is_empty() => {
+                    let rollback = summary.again.as_command("rollback").in_words();
+                    row(page, "go on", &format!("run {rollback}: it takes {} back as well", listed(&summary.not_back)));
+                }
                 Some(declared) if summary.kind == Kind::Rollback => {
                     let to = &summary.to;
                     row(

@@ -66,6 +66,49 @@ in_a_config_file() {
   wait_for 30 "$member answers" answers "$member"
 }
 
+# Its way back takes a member off the list: the file goes back with that too.
+from_2_3_to_3_0() {
+  local TO=3.0.17 before member url
+  use_process_spec from_2_3 'soak = "0s"' 'verify = "hash"' 'v2_settle = "0s"'
+  apply 2.3.8
+
+  say "names of 0.4: found, and left to a person"
+  before=$(args m1)
+  url=$(sed -n 's|^--listen-peer-urls=http://||p' <<<"$before")
+  grep -vE -- '-(client|peer)-urls=' <<<"$before" >"$SPEC/members/m1/args"
+  local old=("--peer-addr=$url" "--peer-bind-addr=$url")
+  url=$(endpoint m1)
+  old+=("--addr=${url#*//}" "--bind-addr=${url#*//}")
+  with_options m1 "${old[@]}"
+  run_expect 1 quorate apply "${rewrite[@]}" -var release=3.0.17
+  for url in $(names "${old[@]}"); do assert_contains "$OUT$ERR" "--$url is set as an argument of m1"; done
+  printf '%s\n' "$before" >"$SPEC/members/m1/args"
+
+  for member in m1 m2 m3; do
+    with_options "$member" --experimental-v3demo "--experimental-gRPC-addr=127.0.0.1:$("$TESTS/tools/free-ports" 1)" \
+      --experimental-auto-compaction-retention=1
+  done
+  GONE=(experimental-v3demo experimental-gRPC-addr experimental-auto-compaction-retention)
+  refused_with "${GONE[@]/#/--}"
+  say "two up, and back though that is killed"
+  before=$(args m1 && args m2 && args m3)
+  run_expect 0 quorate apply "${rewrite[@]}" -var release=3.0.17 -var hold_before=no-return
+  in_background rollback "${rewrite[@]}" -var release=3.0.17
+  journal_reaches "$RUN" 1 "$(entry_of outcome leave-cluster)"
+  kill -9 "$RUN"
+  run_ended 137
+  wait_for 60 "what it had begun has ended" scripts_ended
+  run_expect 0 quorate rollback "${rewrite[@]}" -var release=3.0.17
+  assert_contains "$OUT" "is not back at 2.3.8 yet"
+  run_expect 0 quorate rollback "${rewrite[@]}" -var release=3.0.17
+  assert_contains "$OUT" "is back at 2.3.8"
+  at_version 2.3.8
+  assert_eq "$(args m1 && args m2 && args m3)" "$before" "the files after the rollback"
+  run_expect 0 quorate apply "${rewrite[@]}" -var release=3.0.17
+  for member in m1 m2 m3; do runs_with "$member" --auto-compaction-retention=1; done
+  at_version 3.0.17
+}
+
 # A value that 3.2 reads as a number alone, and 3.3 in quotes alone.
 from_3_2_to_3_3() {
   local config
@@ -253,10 +296,10 @@ declared() {
   for member in m1 m2 m3; do runs_with "$member" --snapshot-count=6000; done
 }
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.2.32 3.3.27 3.4.23 3.5.33 3.6.14 3.7.1
+"$TESTS/fixtures/release-dir" "$RELEASES" 2.3.8 3.0.17 3.2.32 3.3.27 3.4.23 3.5.33 3.6.14 3.7.1
 BAD_VERSION=3.7.1 BAD_BESIDE=3.6.14 bad_release "$WORK/exits" EVERYWHERE=0 HANGS=0
 # With names of parts: only these.
-for part in "${@:-from_3_2_to_3_3 from_3_3_to_3_4 from_3_4_to_3_5 from_3_5_to_3_6 from_3_6_to_3_7 declared}"; do
+for part in "${@:-from_2_3_to_3_0 from_3_2_to_3_3 from_3_3_to_3_4 from_3_4_to_3_5 from_3_5_to_3_6 from_3_6_to_3_7 declared}"; do
   for one in $part; do
     say "${one//_/ }"
     "$one"

@@ -7,7 +7,7 @@ flag "addr" {
   type       = "value"
   in         = "2.0..2.3"
   deprecated = "2.0..2.3"
-  advice     = "A name of v0.4. Set advertise-client-urls (a URL) instead."
+  advice     = "A name of v0.4. Set advertise-client-urls (a URL) instead; without bind-addr it also stood for listen-client-urls, on that port of all addresses."
 }
 
 flag "bind-addr" {
@@ -63,7 +63,7 @@ flag "peer-addr" {
   type       = "value"
   in         = "2.0..2.3"
   deprecated = "2.0..2.3"
-  advice     = "A name of v0.4. Set initial-advertise-peer-urls (a URL) instead."
+  advice     = "A name of v0.4. Set initial-advertise-peer-urls (a URL) instead; without peer-bind-addr it also stood for listen-peer-urls, on that port of all addresses."
 }
 
 flag "peer-bind-addr" {

@@ -339,7 +339,7 @@ fn operations(from: &Ingredients<'_>, change: &Change<'_>, role: Role, runs: &Ve
         operations.push(Operation::Stop { timeout: rollout.stop_timeout });
     }
     if change.readd.is_some() {
-        operations.extend(readd::operations(rollout.ready_timeout));
+        operations.extend(readd::operations(change.settings.as_ref(), rollout.ready_timeout));
         return operations;
     }
     // The other way round than on the way up: what is cut off between the two is, again, the newer binary with the older
