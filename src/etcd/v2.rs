@@ -19,6 +19,8 @@ use crate::units::{Bytes, ClusterId, RaftIndex, RaftTerm};
 const NO_SUCH_KEY: &str = "/quorate-asks";
 /// etcd's error code for a key that is not there.
 const KEY_NOT_FOUND: u64 = 100;
+/// What is above the key is a key itself.
+const NOT_A_DIRECTORY: u64 = 104;
 /// Chunks of a tree between the connection and the parser.
 const CHUNKS: usize = 16;
 
@@ -125,7 +127,8 @@ impl Client {
         for path in paths {
             keys += match self.v2_tree_below(&path_encoded(path), Consistency::Serializable).await {
                 Ok((tree, _)) => tree.keys(),
-                Err(EtcdError::V2NotServed { .. }) => 0,
+                // The log names what was deleted as well, and a key may have taken the place of its directory.
+                Err(EtcdError::V2NotServed { .. } | EtcdError::HttpStatus { status: 400, .. }) => 0,
                 Err(error) => return Err(error),
             };
         }
@@ -308,8 +311,7 @@ impl Client {
 fn is_there_or_not(answer: &Answer) -> bool {
     match answer.status {
         StatusCode::OK => true,
-        StatusCode::NOT_FOUND => error_code(&answer.body) == Some(KEY_NOT_FOUND),
-        _ => false,
+        _ => matches!(error_code(&answer.body), Some(KEY_NOT_FOUND | NOT_A_DIRECTORY)),
     }
 }
 

@@ -389,7 +389,7 @@ tell_started() { # TICKS
 # The database that $pid has open, and one file of its log: inode and path.
 tell_open_data() {
     # shellcheck disable=SC2012 # names below /proc are numbers
-    for line in $(ls -l "/proc/$pid/fd" 2>/dev/null | awk '/[.]wal$/ { last = $0 } /[/]member[/]snap[/]db$/ { print } END { print last }'); do
+    for line in $(ls -l "/proc/$pid/fd" 2>/dev/null | awk '/[.]wal$/ { last = $0 } /\/member\/snap\/db$/ { print } END { print last }'); do
         link=${line%% -> *}
         inode=$(stat -L -c '%d:%i' "/proc/$pid/fd/${link##* }" 2>/dev/null) && tell open-data "$inode" "${line#* -> }"
     done
@@ -762,7 +762,7 @@ words_of_log() { # EXPRESSION
 # The first cluster version stands near the beginning of the first file. 3.x reserves that file: most of it has never been written,
 # and to read that takes longer than all else of a look.
 tell_first_log() { # FILE
-    hidden='/1/([!#-.0-~]+/)*_[!#-.0-~]+' begins='' words=''
+    hidden='(PUT|POST).{2,3}/1/([^"/]+/)*_[^"/]+' begins='' words=''
     for line in $(head -c 1048576 "$1" 2>/dev/null | words_of_log "/0/version\".[0-9]+[.][0-9]+|$hidden"); do
         case $line in
             /0/*) begins=${begins:-$line} ;;

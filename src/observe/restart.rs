@@ -12,13 +12,13 @@ pub fn facts(answer: &Answer, setup: &Setup, config: Option<&str>, data: &DataDi
     let process = answer.processes.iter().find(|process| Some(process.pid) == setup.pid);
     let written = config.and_then(|path| answer.file("config", path)?.written_at);
     let times = written.zip(process.and_then(|process| process.started_at));
-    let mut denied = denied(answer, setup, config);
     // A unit may start its command as root whatever its `User=` says.
-    denied.retain(|file| process.is_none_or(|process| process.user == file.account));
+    let is_root = process.is_some_and(|process| process.user == "root");
+
     RestartFacts {
         config_is_newer: times.is_some_and(|(written, started)| written.saturating_sub(started) > MOST_SECONDS_TO_READ),
         open_elsewhere: process.filter(|_| config.is_some()).and_then(|process| open_elsewhere(answer, process, data)),
-        denied,
+        denied: if is_root { Vec::new() } else { denied(answer, setup, config) },
     }
 }
 

@@ -22,8 +22,9 @@ main() {
         [ "$((0x${begins%.wal}))" -gt "$since" ] || set --
         set -- "$@" "$file"
     done
-    [ $# -eq 0 ] || grep -ahozE '/1/([!#-.0-~]+/)*_[!#-.0-~]+' "$@" 2>/dev/null | tr '\0' '\n' |
-        awk -v nonce="$nonce" '!seen[$0]++ { printf "\n%s hidden %s\n", nonce, substr($0, 3); if (++count == 64) exit }'
+    [ $# -eq 0 ] || grep -ahozE '(PUT|POST).{2,3}/1/([^"/]+/)*_[^"/]+' "$@" 2>/dev/null | tr '\n\0' '?\n' | awk -v nonce="$nonce" '
+        { path = substr($0, index($0, "/1/") + 2) }
+        !seen[path]++ { printf "\n%s hidden %s\n", nonce, path; if (++count == 64) exit }'
     kinds='/(1|2/users|2/roles)/'
     # Keys that expire may be gone: who has some writes SYNC into the log again and again.
     methods='PUT|POST|DELETE'

@@ -169,9 +169,9 @@ mod tests {
         check(1, &["user \"root\""]);
 
         // Written to expire, perhaps: nothing is claimed of it.
-        file("0000000000000003-0000000000000020.wal", &[("PUT", "/1/_new/a"), ("SYNC", "")]);
+        file("0000000000000003-0000000000000020.wal", &[("PUT", "/1/_né w/a"), ("QGET", "/1/_read"), ("SYNC", "")]);
         check(1, &["user \"root\""]);
         // But where it would be is told: a member that serves the API can be asked.
-        assert!(here.iter().all(|shell| left(dir.path(), shell).unwrap().hidden == ["/_new"]));
+        assert!(here.iter().all(|shell| left(dir.path(), shell).unwrap().hidden == ["/_né w"]));
     }
 }

@@ -38,6 +38,7 @@ fn member_basis(member: &Surveyed<'_>) -> MemberBasis {
         binary_path: facts.map(|facts| facts.binary.path.clone()),
         binary_sha256: facts.map_or_else(|| in_place(member), |facts| facts.binary.sha256),
         next_start_sha256: facts.and_then(|facts| facts.next_start.as_ref()).map(next_start),
+        denied: facts.iter().flat_map(|facts| &facts.restart.denied).map(|file| file.path.clone()).collect(),
         has_data: facts.map(|facts| facts.data_dir.has_member && !facts.data_dir.lacks_log),
         data_of: silent.and_then(|facts| facts.data_dir.cluster_id),
         data_of_member: silent.and_then(|facts| facts.data_dir.member_id),
@@ -126,6 +127,8 @@ pub fn differences(planned: &Basis, now: &Basis) -> Vec<String> {
             let of = |digest: Option<Sha256>| digest.map_or_else(|| "as it runs".to_owned(), |digest| digest.short());
             field("what its next start will use", of(before.next_start_sha256), of(after.next_start_sha256));
         }
+        let paths = |paths: &[String]| if paths.is_empty() { "nothing".to_owned() } else { paths.join(" and ") };
+        field("what its account may not use", paths(&before.denied), paths(&after.denied));
         field("unit file", short(before.unit_sha256), short(after.unit_sha256));
         if before.certificates_sha256.is_some() {
             field("certificates and keys", short(before.certificates_sha256), short(after.certificates_sha256));

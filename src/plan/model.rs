@@ -310,6 +310,9 @@ pub struct MemberBasis {
     /// Over what its next start will use, where that is not what it was started with.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_start_sha256: Option<Sha256>,
+    /// Files that it is started from, and that its account may not use.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub denied: Vec<String>,
     /// Whether its data directory holds any data: started without, it would begin anew, empty.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub has_data: Option<bool>,

@@ -393,7 +393,8 @@ fn write_ending(page: &mut Page, summary: &RunSummary) {
             match &summary.still_declared {
                 _ if !summary.not_back.is_empty() => {
                     let rollback = summary.again.as_command("rollback").in_words();
-                    row(page, "go on", &format!("run {rollback}: it takes {} back as well", listed(&summary.not_back)));
+                    let left = listed(&summary.not_back.iter().map(MemberName::as_str).collect::<Vec<_>>());
+                    row(page, "go on", &format!("run {rollback}: it takes {left} back as well"));
                 }
                 Some(declared) if summary.kind == Kind::Rollback => {
                     let to = &summary.to;

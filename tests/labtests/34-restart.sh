@@ -24,12 +24,17 @@ names_its_data_by_a_link() { on_host "$1" 'rm -r /var/lib/other && ln -s etcd /v
 
 # faults: H2
 not_permitted() {
+  run_expect 0 quorate plan -var release=3.2.32 "-out=$WORK/saved"
   on_host h2 "chown root $config && chmod 600 $config"
   on_host h3 "chmod 750 $BINARY"
   refused 3.2.32 start-permitted "etcd that runs h2 cannot read $config (owner root, mode 600" \
     "etcd that runs h3 cannot run $BINARY (owner root, mode 750"
+  run_expect 1 quorate apply "$WORK/saved"
+  assert_contains "$OUT$ERR" "h2: what its account may not use was nothing"
   on_host h2 "chmod 644 $config"
-  on_host h3 "chmod 755 $BINARY"
+  # By a group that only its unit gives it.
+  on_host h3 "groupadd ops && chgrp ops $BINARY && sed -i '/^User=/a SupplementaryGroups=ops' /etc/systemd/system/$UNIT &&
+    systemctl daemon-reload"
 }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32 3.3.27 3.4.23
@@ -47,6 +52,9 @@ say "a file that is newer than its process"
 on_host h1 "touch -d '1 minute' $config"
 apply 3.2.32
 assert_contains "$APPLIED" "$config was written after"
+run_expect 0 quorate plan -rollback -points -var release=3.2.32 "-out=$WORK/back"
+run_expect 0 quorate apply "$WORK/back"
+lab_at_version 3.1.20
 say "the JSON gateway stays on"
 refused 3.4.23 gateway-off-in-config-file "+enable-grpc-gateway: true"
 apply 3.4.23 -var settings_policy=rewrite

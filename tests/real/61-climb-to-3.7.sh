@@ -173,15 +173,18 @@ given_up() {
   # Often enough for a raft snapshot: what follows is in the log alone.
   curl -fsS -m 60 -X PUT -d value=x "$(endpoint m1)/v2/keys/a%20dir/key?time=[1-210]" >/dev/null
   wait_for 20 "a raft snapshot" compgen -G "$SPEC/members/m1/data/member/snap/*.snap"
-  curl -fsS -m 5 -o /dev/null -X PUT -d value=x "$(endpoint m1)/v2/keys/key"
   # No listing shows what begins with _: fleet kept all of its units there.
   curl -fsS -m 5 -o /dev/null -X PUT -d value=x "$(endpoint m1)/v2/keys/_coreos.com/fleet/job/a"
+  # The log names a hidden key that is gone, below what is no directory any more.
+  curl -fsS -m 5 -o /dev/null -X PUT -d value=x "$(endpoint m1)/v2/keys/key/_gone"
+  curl -fsS -m 5 -o /dev/null -X DELETE "$(endpoint m1)/v2/keys/key?recursive=true"
+  curl -fsS -m 5 -o /dev/null -X PUT -d value=x "$(endpoint m1)/v2/keys/key"
   # What else there is: 3.6 ends at its start on these as well. The role guest etcd makes by itself.
   curl -fsS -m 5 -o /dev/null -X PUT -d dir=true "$(endpoint m1)/v2/keys/empty"
   curl -fsS -m 5 -o /dev/null -X PUT -H 'Content-Type: application/json' -d '{"user":"root","password":"x"}' "$(endpoint m1)/v2/auth/users/root"
   curl -fsS -m 5 -o /dev/null -X PUT "$(endpoint m1)/v2/auth/enable"
   curl -fsS -m 5 -o /dev/null -u root:x -X DELETE "$(endpoint m1)/v2/auth/enable"
-  refused 3.6.14 no-v2-content "3 keys of the v2 API, some below /_coreos.com, which no listing shows" \
+  refused 3.6.14 no-v2-content "3 keys of the v2 API, some below /_coreos.com" \
     'directory "/empty", role "guest", user "root"' "v2-api-off"
   start_writer given_up "$(endpoints)" --api v3
   run_expect 0 quorate apply -auto-approve "${given[@]}"

@@ -29,11 +29,15 @@ main() {
     set -- env -i "PATH=$PATH" "$@"
     ran_as=$(id -un)
     if [ -n "$user" ] && [ "$user" != "$ran_as" ] && [ "$(id -u)" = 0 ] && id -u -- "$user" >/dev/null 2>&1; then
+        # What only its group may run, the member runs by a group that its unit gives it.
+        group=
+        case $(stat -L -c %A -- "$binary") in *x) ;; *) group=$(stat -L -c %G -- "$binary") ;; esac
+        [ "$group" != UNKNOWN ] || group=
         if command -v runuser >/dev/null 2>&1; then
-            set -- runuser -u "$user" -- "$@"
+            set -- runuser -u "$user" ${group:+-G "$group"} -- "$@"
             ran_as=$user
         elif command -v setpriv >/dev/null 2>&1; then
-            set -- setpriv --reuid "$user" --regid "$(id -g -- "$user")" --init-groups -- "$@"
+            set -- setpriv --reuid "$user" --regid "${group:-$(id -g -- "$user")}" --init-groups -- "$@"
             ran_as=$user
         fi
     fi
