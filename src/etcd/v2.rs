@@ -311,7 +311,9 @@ impl Client {
 fn is_there_or_not(answer: &Answer) -> bool {
     match answer.status {
         StatusCode::OK => true,
-        _ => matches!(error_code(&answer.body), Some(KEY_NOT_FOUND | NOT_A_DIRECTORY)),
+        StatusCode::NOT_FOUND => error_code(&answer.body) == Some(KEY_NOT_FOUND),
+        StatusCode::BAD_REQUEST => error_code(&answer.body) == Some(NOT_A_DIRECTORY),
+        _ => false,
     }
 }
 

@@ -9,6 +9,7 @@
 
 url=http://10.77.0.11:2379
 
+# shellcheck disable=SC2153 # from etcd.env
 onto_a_disk() { on_host "$1" "systemctl stop $UNIT && mv $DATA /srv/disk && mkdir $DATA && mount --bind /srv/disk $DATA && systemctl start --no-block $UNIT"; }
 # As a reboot does it.
 without_its_disk() { on_host "$1" "systemctl stop $UNIT; umount -l $DATA && systemctl reset-failed; systemctl start --no-block $UNIT"; }
