@@ -13,6 +13,7 @@ use crate::execute::looks::Looks;
 use crate::execute::member::{START_WATCH, obituary};
 use crate::execute::put_back::put_binary_back;
 use crate::execute::world::MemberWorld;
+use crate::knowledge::{self, Flag, Knowledge};
 use crate::observe::inventory::ListedMember;
 use crate::plan::model::{Gate, MemberAction, MemberReplacement, Replacement};
 use crate::runtime::{
@@ -26,6 +27,8 @@ const LIST_BOUND: Duration = Duration::from_secs(60);
 
 /// Pause between two looks at the list.
 const LIST_PAUSE: Duration = Duration::from_millis(100);
+
+const PEER_URLS: &str = "initial-advertise-peer-urls";
 
 /// What is re-added, taken apart.
 struct Readding<'a> {
@@ -186,7 +189,7 @@ pub async fn start(
     let mut result = skipped("it runs, as a new member");
     if !has_joined(&readding, &look) {
         looks.forget(&action.member);
-        let more = arguments(&readding, &look);
+        let more = arguments(&readding, &look, &performer.world.knowledge);
         let watch = match member.site.service {
             Service::Systemd { .. } => timeout.duration(),
             Service::Process { .. } => START_WATCH,
@@ -236,19 +239,29 @@ fn has_joined(readding: &Readding<'_>, look: &Look) -> bool {
 
 /// What says for one start that it joins. Its own name and peer URLs are in the list only once it has told them, and what is
 /// configured of them may be older than what the cluster goes by.
-fn arguments(readding: &Readding<'_>, look: &Look) -> Vec<String> {
+fn arguments(readding: &Readding<'_>, look: &Look, knowledge: &Knowledge) -> Vec<String> {
     let own = &readding.before.peer_urls;
     let others = look.answering().filter(|(name, _)| *name != readding.name).map(|(_, facts)| &facts.members);
     let list = others.max_by_key(|members| members.len()).map(|members| members.as_slice()).unwrap_or_default();
     let others = list.iter().filter(|listed| !listed.peer_urls.iter().any(|url| own.contains(url)));
     let others = others.flat_map(|listed| listed.peer_urls.iter().map(|url| format!("{}={url}", listed.name)));
     let all: Vec<String> = own.iter().map(|url| format!("{}={url}", readding.name)).chain(others).collect();
-    vec![
-        format!("--name={}", readding.name),
-        format!("--initial-advertise-peer-urls={}", own.join(",")),
-        format!("--initial-cluster={}", all.join(",")),
-        "--initial-cluster-state=existing".to_owned(),
-    ]
+    let mut arguments = vec![format!("--name={}", readding.name)];
+    if !gets_an_address_back(readding.place, knowledge) {
+        arguments.push(format!("--{PEER_URLS}={}", own.join(",")));
+    }
+    arguments.extend([format!("--initial-cluster={}", all.join(",")), "--initial-cluster-state=existing".to_owned()]);
+    arguments
+}
+
+/// Whether the files that go back name its peer URL by an address: etcd ends where it is given both.
+fn gets_an_address_back(place: &MemberReplacement, knowledge: &Knowledge) -> bool {
+    let is_address =
+        |flag: &&Flag| matches!(&flag.replacement, Some(knowledge::Replacement::Url(url)) if url.option == PEER_URLS);
+    let hunks = place.settings.iter().flat_map(|change| &change.files).flat_map(|file| &file.hunks);
+    let mut lines = hunks.flat_map(|hunk| &hunk.new);
+    let addresses: Vec<&Flag> = knowledge.flags().iter().filter(is_address).collect();
+    lines.any(|line| addresses.iter().any(|flag| line.contains(&flag.name) || line.contains(&flag.env)))
 }
 
 async fn mark(performer: &Performer<'_>, readding: &Readding<'_>) -> Result<(), ExecuteError> {

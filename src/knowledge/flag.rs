@@ -75,8 +75,35 @@ pub enum Replacement {
         /// Only when the old option had this value; with any other it can simply go.
         when_value: Option<String>,
     },
+    /// The value is `HOST:PORT`; another option takes a URL of it.
+    Url(UrlOfAddress),
     /// It can simply go.
     Remove,
+}
+
+/// How etcd itself made URLs of an option that holds an address.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct UrlOfAddress {
+    /// The option that takes the URL.
+    pub option: String,
+    /// Its scheme is https where this option is set.
+    pub https_with: String,
+    /// The option for which it stood as well, with its port on all addresses.
+    pub listens: Option<String>,
+    /// Not so where this option is set.
+    pub unless: Option<String>,
+}
+
+impl UrlOfAddress {
+    /// The options that do what this address did; `is_set` tells of the member's others.
+    pub fn options(&self, address: &str, is_set: impl Fn(&str) -> bool) -> Vec<(String, String)> {
+        let scheme = if is_set(&self.https_with) { "https" } else { "http" };
+        let port = address.rsplit(':').next().unwrap_or_default();
+        let listens = self.listens.clone().filter(|_| !self.unless.as_deref().is_some_and(&is_set));
+        let url = (self.option.clone(), format!("{scheme}://{address}"));
+        std::iter::once(url).chain(listens.map(|option| (option, format!("{scheme}://0.0.0.0:{port}")))).collect()
+    }
 }
 
 /// How a version treats an option.
@@ -140,6 +167,7 @@ struct Body {
     feature_gate: Option<String>,
     replaced_by: Option<BTreeMap<String, String>>,
     replaced_when: Option<String>,
+    url_in: Option<UrlOfAddress>,
     remove: Option<bool>,
     zero_means: Option<String>,
     guards: Option<String>,
@@ -253,6 +281,9 @@ impl Flag {
         match &self.replacement {
             Some(Replacement::Renamed { to }) => vec![to],
             Some(Replacement::Options { set, .. }) => set.keys().map(String::as_str).collect(),
+            Some(Replacement::Url(url)) => {
+                std::iter::once(&url.option).chain(&url.listens).map(String::as_str).collect()
+            }
             Some(Replacement::FeatureGate { .. }) => vec!["feature-gates"],
             Some(Replacement::Remove) | None => Vec::new(),
         }
@@ -265,12 +296,15 @@ fn replacement(reader: &Reader, body: &Body) -> Result<Option<Replacement>, Prob
     found.extend(body.feature_gate.clone().map(|gate| Replacement::FeatureGate { gate }));
     let when_value = body.replaced_when.clone();
     found.extend(body.replaced_by.clone().map(|set| Replacement::Options { set, when_value }));
+    found.extend(body.url_in.clone().map(Replacement::Url));
     found.extend(body.remove.filter(|remove| *remove).map(|_| Replacement::Remove));
     if body.replaced_when.is_some() && body.replaced_by.is_none() {
         return Err(reader.problem("`replaced_when` says when `replaced_by` holds, which is missing"));
     }
     if found.len() > 1 {
-        return Err(reader.problem("only one of `renamed_to`, `feature_gate`, `replaced_by`, `remove` can be set"));
+        return Err(
+            reader.problem("only one of `renamed_to`, `feature_gate`, `replaced_by`, `url_in`, `remove` can be set")
+        );
     }
     Ok(found.pop())
 }

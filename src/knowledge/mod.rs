@@ -42,7 +42,7 @@ pub use explain::{Explanation, FactKind};
 pub use fact::{Fact, Source, SourceKind};
 pub use feature::{ClientApi, Feature, FeatureFact, Features};
 pub use files::option_types;
-pub use flag::{Flag, FlagDefault, FlagKind, FlagState, OptionChange, OptionChangeKind, Replacement};
+pub use flag::{Flag, FlagDefault, FlagKind, FlagState, OptionChange, OptionChangeKind, Replacement, UrlOfAddress};
 pub use log::{LogClass, LogLevel, LogMoment, LogPattern, LogVerdict};
 pub use release::{Defect, Line, ReleaseStanding, Support, Weight};
 pub use restore::{RestoreMeans, RestoreRule};

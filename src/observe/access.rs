@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::etcd::Login;
+use crate::knowledge::{Knowledge, Replacement};
 use crate::observe::inventory::MemberFacts;
 use crate::spec::model::{ClientAccess, Member, Password, Pem};
 use crate::units::absolute;
@@ -60,13 +61,27 @@ struct Url {
 const DEFAULT_CLIENT_URL: &str = "http://localhost:2379";
 
 /// Where to talk to the member: one of its own listen URLs; the declared URL while nothing is known of it.
-pub fn target(facts: Option<&MemberFacts>, declared: &str, member: &Member) -> Result<Target, String> {
+pub fn target(
+    facts: Option<&MemberFacts>,
+    declared: &str,
+    member: &Member,
+    knowledge: &Knowledge,
+) -> Result<Target, String> {
+    const OPTION: &str = "listen-client-urls";
     let Some(facts) = facts else {
         let url = parse(declared).ok_or_else(|| format!("{declared:?} is not a client URL"))?;
         return Ok(made(&url, url.host.clone()));
     };
     let option = |name: &str| facts.option(name).map(|option| option.value.as_str()).filter(|value| !value.is_empty());
-    let listen = option("listen-client-urls").unwrap_or(DEFAULT_CLIENT_URL);
+    // Before 3.0 an address may say it.
+    let mut of_addresses = facts.options.iter().filter(|set| set.effective).flat_map(|set| {
+        match knowledge.flag(&set.name).and_then(|flag| flag.replacement.as_ref()) {
+            Some(Replacement::Url(url)) => url.options(&set.value, |name| option(name).is_some()),
+            _ => Vec::new(),
+        }
+    });
+    let of_address = of_addresses.find_map(|(name, url)| (name == OPTION).then_some(url));
+    let listen = option(OPTION).or(of_address.as_deref()).unwrap_or(DEFAULT_CLIENT_URL);
     let url = listen.split(',').find_map(|url| parse(url.trim()));
     let url = url.ok_or_else(|| format!("none of the member's listen-client-urls can be dialed: {listen:?}"))?;
     Ok(made(&url, server_name(Some(facts), member)))

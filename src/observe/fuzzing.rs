@@ -37,7 +37,7 @@ pub fn host(
             // It becomes an argument of the second look.
             assert!(path.starts_with('/') && !path.contains('\n'), "{path:?}");
         }
-        let target = access::target(seen.member.as_ref(), "http://127.0.0.1:2379", member);
+        let target = access::target(seen.member.as_ref(), "http://127.0.0.1:2379", member, knowledge);
         assert!(target.is_err() || target.is_ok_and(|target| target.port != 0));
         let _ = access::materials(seen.member.as_ref(), (&ClientAccess::default(), &BTreeMap::new()), &setup.base);
         answer.absorb(answer.clone());

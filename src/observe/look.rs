@@ -186,7 +186,7 @@ async fn look_at_host(
     let mut setup = member::find(&answer, &declared);
     let mut facts = facts::host_facts(&answer, &setup, &declared, options.now);
     let mut needed = member::missing(&answer, &setup, &declared);
-    let wanted = wanted_materials(cluster, member, &facts, &setup);
+    let wanted = wanted_materials(cluster, member, &facts, &setup, options.knowledge);
     if let Ok((_, _, materials)) = &wanted {
         needed.extend(materials.paths().map(|path| (Kind::Secret, path.to_owned())));
     }
@@ -195,7 +195,7 @@ async fn look_at_host(
         setup = member::find(&answer, &declared);
         facts = facts::host_facts(&answer, &setup, &declared, options.now);
     }
-    let wanted = wanted_materials(cluster, member, &facts, &setup);
+    let wanted = wanted_materials(cluster, member, &facts, &setup, options.knowledge);
     // Where a config file names the certificates, they are known only now.
     let unread = |path: &&str| answer.file(Kind::Secret.word(), path).is_none();
     let unread: Vec<member::Look> = wanted
@@ -236,12 +236,13 @@ fn wanted_materials(
     member: &Member,
     facts: &HostFacts,
     setup: &Setup,
+    knowledge: &Knowledge,
 ) -> Result<(Target, Vec<Target>, Materials), String> {
     // One that quorate makes, and that has no data yet, is made anew: what an earlier try left says nothing of it.
     let to_be_made =
         |made: &&MemberFacts| cluster.runtime.is_managed() && setup.pid.is_none() && !made.data_dir.has_member;
     let known = facts.member.as_ref().filter(|member| !to_be_made(member));
-    let target = access::target(known, &cluster.client_url(member), member)?;
+    let target = access::target(known, &cluster.client_url(member), member, knowledge)?;
     let http = access::http_targets(known, &cluster.settings, &target, member);
     let materials = if http.iter().chain([&target]).any(|place| place.tls_server_name.is_some()) {
         access::materials(known, (&cluster.client, &cluster.settings), &setup.base)?

@@ -147,7 +147,7 @@ fn flag(
     } else if way.goes_down() {
         older_form(&option.name, &option.value, &way.to, knowledge).into_iter().flatten().collect()
     } else {
-        newer_form(option, instead)
+        newer_form(option, instead, facts)
     };
     let present = present(member, way);
     let instead = mend(option, &other, (present, &way.to), knowledge);
@@ -247,7 +247,7 @@ fn present<'a>(member: &Surveyed<'a>, way: &'a Way) -> &'a Version {
 }
 
 /// What a newer version has in the place of an option that is gone.
-fn newer_form(option: &OptionFact, instead: Option<&Replacement>) -> Vec<(String, String)> {
+fn newer_form(option: &OptionFact, instead: Option<&Replacement>, facts: &MemberFacts) -> Vec<(String, String)> {
     match instead {
         Some(Replacement::Renamed { to }) => vec![(to.clone(), option.value.clone())],
         Some(Replacement::FeatureGate { gate }) => {
@@ -257,6 +257,9 @@ fn newer_form(option: &OptionFact, instead: Option<&Replacement>) -> Vec<(String
             if when_value.as_ref().is_none_or(|when| *when == option.value) =>
         {
             set.iter().map(|(name, value)| (name.clone(), value.replace("{value}", &option.value))).collect()
+        }
+        Some(Replacement::Url(url)) => {
+            url.options(&option.value, |name| facts.option(name).is_some_and(|set| !set.value.is_empty()))
         }
         Some(Replacement::Options { .. } | Replacement::Remove) | None => Vec::new(),
     }

@@ -49,8 +49,11 @@ pub struct Question<'a> {
 
 pub fn decide(settings: &[Setting], question: &Question<'_>) -> Vec<Fate> {
     let mut gates = Vec::new();
-    let mut fates: Vec<Fate> =
-        settings.iter().enumerate().map(|(place, setting)| one(place, setting, question, &mut gates)).collect();
+    let mut fates: Vec<Fate> = settings
+        .iter()
+        .enumerate()
+        .map(|(place, setting)| one((place, setting), settings, question, &mut gates))
+        .collect();
     merge_gates(settings, &gates, question, &mut fates);
     for place in 0..fates.len() {
         if let Err(why) = no_conflict(place, settings, question, &mut fates) {
@@ -67,7 +70,7 @@ struct Gate {
     value: String,
 }
 
-fn one(place: usize, setting: &Setting, question: &Question<'_>, gates: &mut Vec<Gate>) -> Fate {
+fn one((place, setting): (usize, &Setting), all: &[Setting], question: &Question<'_>, gates: &mut Vec<Gate>) -> Fate {
     let (knowledge, to) = (question.knowledge, question.to);
     let FlagState::Absent { comes_with, instead, .. } = knowledge.flag_state(&setting.name, to) else {
         if let Some(fate) = under_its_new_name(place, setting, question, gates) {
@@ -116,6 +119,10 @@ fn one(place: usize, setting: &Setting, question: &Question<'_>, gates: &mut Vec
             let (mut kept, others): (Vec<_>, Vec<_>) = set.partition(|(_, becomes)| *becomes == value);
             kept.extend(others);
             Fate::Becomes(kept)
+        }
+        Some(Replacement::Url(url)) => {
+            let is_here = |name: &str| all.iter().any(|set| set.effective && set.name == name && !set.value.is_empty());
+            Fate::Becomes(url.options(&value, |name| is_here(name) || (question.elsewhere)(name).is_some()))
         }
         Some(Replacement::Options { .. } | Replacement::Remove) => Fate::Becomes(Vec::new()),
         None => Fate::Unfit(format!("nothing is known that takes the place of {}", setting.name)),
@@ -181,7 +188,7 @@ fn newer<'f>(facts: &'f MemberFacts, name: &str, knowledge: &Knowledge) -> Optio
             let mut set = gates(&facts.option(FEATURE_GATES)?.value);
             set.find(|(name, _)| name == gate).map(|(name, value)| (name.to_owned(), value))
         }
-        Replacement::Options { .. } | Replacement::Remove => None,
+        Replacement::Options { .. } | Replacement::Url(_) | Replacement::Remove => None,
     }
 }
 

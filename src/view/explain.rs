@@ -187,6 +187,7 @@ fn instead_of(flag: &Flag) -> String {
             let when = when_value.as_ref().map(|when| format!(" (where it is {when})")).unwrap_or_default();
             set.join(" ") + &when
         }
+        Some(Replacement::Url(url)) => format!("--{}, with a URL of it", url.option),
         Some(Replacement::Remove) => "nothing: remove it".to_owned(),
         None => String::new(),
     }

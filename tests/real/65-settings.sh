@@ -68,27 +68,22 @@ in_a_config_file() {
 
 # Its way back takes a member off the list: the file goes back with that too.
 from_2_3_to_3_0() {
-  local TO=3.0.17 before member url
+  local TO=3.0.17 before member peer client
   use_process_spec from_2_3 'soak = "0s"' 'verify = "hash"' 'v2_settle = "0s"'
   apply 2.3.8
 
-  say "names of 0.4: found, and left to a person"
-  before=$(args m1)
-  url=$(sed -n 's|^--listen-peer-urls=http://||p' <<<"$before")
-  grep -vE -- '-(client|peer)-urls=' <<<"$before" >"$SPEC/members/m1/args"
-  local old=("--peer-addr=$url" "--peer-bind-addr=$url")
-  url=$(endpoint m1)
-  old+=("--addr=${url#*//}" "--bind-addr=${url#*//}")
-  with_options m1 "${old[@]}"
-  run_expect 1 quorate apply "${rewrite[@]}" -var release=3.0.17
-  for url in $(names "${old[@]}"); do assert_contains "$OUT$ERR" "--$url is set as an argument of m1"; done
-  printf '%s\n' "$before" >"$SPEC/members/m1/args"
-
+  # The names of 0.4: m1 has all four, m2 those that say by themselves where it listens.
+  for member in m1 m2; do
+    peer=$(sed -n 's|^--listen-peer-urls=http://||p' "$SPEC/members/$member/args") client=$(endpoint "$member")
+    sed -i -E '/-(client|peer)-urls=/d' "$SPEC/members/$member/args"
+    printf '%s\n' "--peer-addr=$peer" "--addr=${client#*//}" >>"$SPEC/members/$member/args"
+    [[ $member == m2 ]] || printf '%s\n' "--peer-bind-addr=$peer" "--bind-addr=${client#*//}" >>"$SPEC/members/$member/args"
+  done
   for member in m1 m2 m3; do
     with_options "$member" --experimental-v3demo "--experimental-gRPC-addr=127.0.0.1:$("$TESTS/tools/free-ports" 1)" \
       --experimental-auto-compaction-retention=1
   done
-  GONE=(experimental-v3demo experimental-gRPC-addr experimental-auto-compaction-retention)
+  GONE=(addr bind-addr peer-addr peer-bind-addr experimental-v3demo experimental-gRPC-addr experimental-auto-compaction-retention)
   refused_with "${GONE[@]/#/--}"
   say "two up, and back though that is killed"
   before=$(args m1 && args m2 && args m3)
@@ -106,6 +101,8 @@ from_2_3_to_3_0() {
   assert_eq "$(args m1 && args m2 && args m3)" "$before" "the files after the rollback"
   run_expect 0 quorate apply "${rewrite[@]}" -var release=3.0.17
   for member in m1 m2 m3; do runs_with "$member" --auto-compaction-retention=1; done
+  runs_with m1 "--listen-client-urls=$(endpoint m1)" "--advertise-client-urls=$(endpoint m1)"
+  runs_with m2 "--listen-client-urls=http://0.0.0.0:${client##*:}" "--initial-advertise-peer-urls=http://$peer"
   at_version 3.0.17
 }
 

@@ -7,6 +7,8 @@ flag "addr" {
   type       = "value"
   in         = "2.0..2.3"
   deprecated = "2.0..2.3"
+  url_in     = { option = "advertise-client-urls", https_with = "cert-file", listens = "listen-client-urls", unless = "bind-addr" }
+  guards     = "Without it the member has the default address, localhost, which no other host reaches."
   advice     = "A name of v0.4. Set advertise-client-urls (a URL) instead; without bind-addr it also stood for listen-client-urls, on that port of all addresses."
 }
 
@@ -14,6 +16,8 @@ flag "bind-addr" {
   type       = "value"
   in         = "2.0..2.3"
   deprecated = "2.0..2.3"
+  url_in     = { option = "listen-client-urls", https_with = "cert-file" }
+  guards     = "Without it the member has the default address, localhost, which no other host reaches."
   advice     = "A name of v0.4. Set listen-client-urls (a URL) instead."
 }
 
@@ -63,6 +67,8 @@ flag "peer-addr" {
   type       = "value"
   in         = "2.0..2.3"
   deprecated = "2.0..2.3"
+  url_in     = { option = "initial-advertise-peer-urls", https_with = "peer-cert-file", listens = "listen-peer-urls", unless = "peer-bind-addr" }
+  guards     = "Without it the member has the default address, localhost, which no other host reaches."
   advice     = "A name of v0.4. Set initial-advertise-peer-urls (a URL) instead; without peer-bind-addr it also stood for listen-peer-urls, on that port of all addresses."
 }
 
@@ -70,6 +76,8 @@ flag "peer-bind-addr" {
   type       = "value"
   in         = "2.0..2.3"
   deprecated = "2.0..2.3"
+  url_in     = { option = "listen-peer-urls", https_with = "peer-cert-file" }
+  guards     = "Without it the member has the default address, localhost, which no other host reaches."
   advice     = "A name of v0.4. Set listen-peer-urls (a URL) instead."
 }
 

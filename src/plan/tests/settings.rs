@@ -514,3 +514,13 @@ fn peers_judge_the_certificate_that_a_member_connects_with() {
     with("10.9.9.9", "10.0.0.11").plan().unwrap();
     with("10.0.0.11", "10.9.9.9").refused("peer-certificates-name-hosts");
 }
+
+#[test]
+fn an_address_becomes_a_url_with_the_scheme_that_it_had() {
+    let there = healthy("2.3.8").to("3.0.17").facts("m1", |facts| facts.args.retain(|arg| !arg.contains("peer-urls")));
+    let plan = rewriting(set_in_its_unit(there, "--peer-addr=10.0.0.11:2380 --peer-cert-file=/a")).plan().unwrap();
+    let args = &step_of(&plan, "m1").settings.as_ref().unwrap().args;
+    for url in ["--initial-advertise-peer-urls=https://10.0.0.11:2380", "--listen-peer-urls=https://0.0.0.0:2380"] {
+        assert!(args.iter().any(|arg| arg == url), "{args:?}");
+    }
+}
