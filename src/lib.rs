@@ -37,3 +37,6 @@ pub mod state;
 pub mod units;
 pub mod view;
 pub mod watch;
+
+#[cfg(test)]
+mod tests;

@@ -194,16 +194,38 @@ pub fn load(path: &Path) -> Result<Plan, PlanFileError> {
         .ok_or_else(|| damaged("it has no \"sha256\"".to_owned()))?;
     let raw = envelope.get_mut("plan").map(Value::take).ok_or_else(|| damaged("it has no \"plan\"".to_owned()))?;
     let plan: Plan = serde_json::from_value(raw.clone()).map_err(|error| damaged(error.to_string()))?;
+    // The stored bytes are what was hashed, whichever release wrote them. Serializing again only serves a file that a tool
+    // such as jq has reformatted.
     let is = plan.digest();
-    // A field that nobody reads was not there when the plan was saved, either.
-    let again = serde_json::to_value(&plan).map_err(|error| damaged(error.to_string()))?;
-    if is != says {
+    if stored_plan(&bytes).map(Sha256::of) != Some(says) && is != says {
         return Err(PlanFileError::Edited { path: owned(), is, says });
     }
-    if again != raw {
-        return Err(damaged("it holds something that no plan of this format has".to_owned()));
+    let understood = serde_json::to_value(&plan).map_err(|error| damaged(error.to_string()))?;
+    if !is_subset(&raw, &understood) {
+        return Err(damaged("it holds a field or value that this version of quorate does not know".to_owned()));
     }
     Ok(plan)
+}
+
+/// The bytes of the plan in a file as [`save`] writes it, where `plan` is the last key.
+fn stored_plan(file: &[u8]) -> Option<&[u8]> {
+    const KEY: &[u8] = b",\"plan\":";
+    let start = memchr::memmem::find(file, KEY)? + KEY.len();
+    file[start..].trim_ascii_end().strip_suffix(b"}")
+}
+
+/// Whether nothing in `stored` was lost by reading it. `understood` may have more keys: defaults of fields that were added
+/// after the plan was saved.
+pub(crate) fn is_subset(stored: &Value, understood: &Value) -> bool {
+    match (stored, understood) {
+        (Value::Object(stored), Value::Object(understood)) => {
+            stored.iter().all(|(key, value)| understood.get(key).is_some_and(|other| is_subset(value, other)))
+        }
+        (Value::Array(stored), Value::Array(understood)) => {
+            stored.len() == understood.len() && stored.iter().zip(understood).all(|(one, other)| is_subset(one, other))
+        }
+        _ => stored == understood,
+    }
 }
 
 fn check_format(envelope: &Value, path: &Path) -> Result<(), PlanFileError> {
@@ -369,6 +391,39 @@ mod tests {
             text.replacen(&digest, &"0".repeat(64), 1)
         });
         assert!(matches!(other_digest, PlanFileError::Edited { .. }));
+    }
+
+    /// Saves `plan` with a correct digest, as a release with other fields would.
+    fn load_from_another_release(plan: &Value) -> Result<Plan, PlanFileError> {
+        let (saved, plan) = (saved(), plan.to_string());
+        let digest = Sha256::of(plan.as_bytes());
+        let text = format!(r#"{{"type":"{FILE_TYPE}","format":1,"sha256":"{digest}","plan":{plan}}}"#);
+        std::fs::write(&saved.path, text).unwrap();
+        load(&saved.path)
+    }
+
+    #[test]
+    fn a_plan_with_fewer_or_reordered_fields_loads() {
+        // A `Value` sorts its keys, so the order already differs from the struct's.
+        let mut older = serde_json::to_value(fixtures::upgrade()).unwrap();
+        assert_eq!(load_from_another_release(&older).unwrap(), fixtures::upgrade());
+        older["summary"].as_object_mut().unwrap().remove("db_size").unwrap();
+        assert_eq!(load_from_another_release(&older).unwrap().summary.db_size, None);
+    }
+
+    #[test]
+    fn a_plan_with_an_unknown_field_is_refused() {
+        let mut newer = serde_json::to_value(fixtures::upgrade()).unwrap();
+        newer["rungs"][0]["steps"][0]["skip"] = true.into();
+        assert!(matches!(load_from_another_release(&newer), Err(PlanFileError::Damaged { .. })));
+    }
+
+    #[test]
+    fn a_reformatted_plan_loads() {
+        let saved = saved();
+        let pretty = format!("{:#}", serde_json::from_str::<Value>(&saved.text).unwrap());
+        std::fs::write(&saved.path, pretty).unwrap();
+        assert_eq!(load(&saved.path).unwrap(), fixtures::upgrade());
     }
 
     #[test]

@@ -1,0 +1,154 @@
+//! Everything that released versions stored or printed still loads, whole. `tests/compat/record` made the fixtures.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+
+use crate::drift::AsLeft;
+use crate::execute::event::UnexpectedLines;
+use crate::observe::SeenFiles;
+use crate::plan::file::{self, is_subset};
+use crate::plan::model::Replacement;
+use crate::state::{Holder, State};
+use crate::view::Again;
+
+fn fixture(name: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compat/28efd354").join(name)
+}
+
+fn files_in(folder: &Path) -> Vec<PathBuf> {
+    fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).collect()
+}
+
+fn json(path: &Path) -> Value {
+    serde_json::from_slice(&fs::read(path).unwrap()).unwrap()
+}
+
+fn json_lines(path: &Path) -> Vec<Value> {
+    fs::read_to_string(path).unwrap().lines().map(|line| serde_json::from_str(line).unwrap()).collect()
+}
+
+#[track_caller]
+fn assert_whole(stored: &Value, loaded: &impl Serialize) {
+    let loaded = serde_json::to_value(loaded).unwrap();
+    assert!(is_subset(stored, &loaded), "stored: {stored}\nloaded: {loaded}");
+}
+
+#[track_caller]
+fn assert_loads<T: Serialize + DeserializeOwned>(path: &Path) {
+    let stored = json(path);
+    assert_whole(&stored, &T::deserialize(&stored).unwrap());
+}
+
+fn unpack_state() -> (tempfile::TempDir, State) {
+    let dir = tempfile::tempdir().unwrap();
+    let archive = flate2::read::GzDecoder::new(fs::File::open(fixture("state.tar.gz")).unwrap());
+    tar::Archive::new(archive).unpack(dir.path()).unwrap();
+    let state = State::at(&dir.path().join(".quorate"));
+    (dir, state)
+}
+
+#[test]
+fn saved_plans_load() {
+    let plans = files_in(&fixture("plans"));
+    assert_eq!(plans.len(), 9);
+    for path in plans {
+        let plan = file::load(&path).unwrap_or_else(|error| panic!("{error}"));
+        assert_whole(&json(&path)["plan"], &plan);
+    }
+}
+
+#[test]
+fn runs_load_with_their_plans_and_journals() {
+    let (_dir, state) = unpack_state();
+    let (mut kinds, mut endings) = (BTreeSet::new(), BTreeSet::new());
+    for id in state.run_ids().unwrap() {
+        let run = state.run(&id).unwrap();
+        let (plan, lines) = (json(&run.dir.join("plan.json")), json_lines(&run.dir.join("journal.jsonl")));
+        assert_whole(&plan, &run.plan.unwrap());
+        assert_whole(&Value::from(lines.clone()), &run.journal.lines);
+        assert_loads::<Again>(&run.dir.join("command.json"));
+        if state.logs(&id).is_some() {
+            assert_loads::<Vec<UnexpectedLines>>(&run.dir.join("logs.json"));
+        }
+        kinds.insert(plan["kind"].as_str().unwrap().to_owned());
+        endings.insert(lines.last().unwrap()["ending"]["ending"].as_str().unwrap_or("killed").to_owned());
+    }
+    assert_eq!(Vec::from_iter(kinds), ["backup", "create", "restore", "rollback", "upgrade"]);
+    assert_eq!(Vec::from_iter(endings), ["failed", "held", "interrupted", "killed", "succeeded"]);
+    assert!(state.has_served(&"test".parse().unwrap()));
+}
+
+#[tokio::test]
+async fn backups_load_and_verify() {
+    let (_dir, state) = unpack_state();
+    let backups = state.dir().join("backups");
+    let folders = files_in(&backups);
+    assert!(!folders.is_empty());
+    for folder in folders {
+        let opened = crate::backup::open(&backups, folder.file_name().unwrap().to_str().unwrap()).await.unwrap();
+        assert_whole(&json(&folder.join("manifest.json")), &opened.kept.manifest);
+        crate::backup::verify_stored(&opened.kept).await.unwrap();
+    }
+}
+
+#[test]
+fn drift_baselines_and_the_digest_cache_load() {
+    let (_dir, state) = unpack_state();
+    assert_loads::<AsLeft>(&state.dir().join("as-left-test.json"));
+    assert_loads::<AsLeft>(&fixture("systemd-drift-baseline.json"));
+    let seen: Value = serde_json::from_slice(&SeenFiles::read(&state.seen_files()).text()).unwrap();
+    assert_whole(&json(&state.dir().join("seen-files.json")), &seen);
+}
+
+/// The marker of a rollback point has a private type: `observe::facts` tests it.
+#[test]
+fn marker_files_on_hosts_load() {
+    assert_loads::<Replacement>(&fixture("host/rollback.replacing"));
+    assert_loads::<Replacement>(&fixture("host/restore.replacing"));
+    let (settings, lock) = (fixture("host/settings.json"), fixture("host/holder.lock"));
+    assert_whole(&json(&settings), &crate::observe::settings::read_note(&fs::read(&settings).unwrap()).unwrap());
+    assert_whole(&json(&lock), &Holder::read(&fs::read_to_string(&lock).unwrap()).unwrap());
+}
+
+/// Lets a document lack keys that were added later. The schemas forbid unknown keys, so a renamed or removed one still fails.
+fn allow_missing_keys(schema: &mut Value) {
+    match schema {
+        Value::Object(object) => {
+            if object.get("required").is_some_and(Value::is_array) {
+                object.remove("required");
+            }
+            if let Some(choices) = object.remove("oneOf") {
+                object.insert("anyOf".to_owned(), choices);
+            }
+            object.values_mut().for_each(allow_missing_keys);
+        }
+        Value::Array(items) => items.iter_mut().for_each(allow_missing_keys),
+        _ => {}
+    }
+}
+
+#[test]
+fn json_outputs_keep_their_keys_and_enum_values() {
+    let outputs: Vec<Value> = files_in(&fixture("json")).iter().flat_map(|path| json_lines(path)).collect();
+    let types: BTreeSet<&str> = outputs.iter().map(|output| output["type"].as_str().unwrap()).collect();
+    assert_eq!(types.len(), 25, "{types:?}");
+    for name in types {
+        let mut schema =
+            json(&Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("docs/reference/schema/{name}.json")));
+        allow_missing_keys(&mut schema);
+        let (mut schemas, mut compiler) = (boon::Schemas::new(), boon::Compiler::new());
+        compiler.add_resource("file:///schema.json", schema).unwrap();
+        let index = compiler.compile("file:///schema.json", &mut schemas).unwrap();
+        for output in outputs.iter().filter(|output| output["type"] == name) {
+            schemas.validate(output, index).unwrap_or_else(|error| panic!("{name}: {error:#}"));
+            let mut renamed = output.clone();
+            renamed["no_such_key"] = true.into();
+            assert!(schemas.validate(&renamed, index).is_err(), "the schema of {name} accepts any key");
+        }
+    }
+}
