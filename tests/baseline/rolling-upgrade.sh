@@ -57,9 +57,10 @@ copy() { remote "$1" "cat >$binary.new && chmod 755 $binary.new" <"$fixture/etcd
 
 # Followers first: the name of the leader comes last.
 upgrade_order() {
-  local h leader=""
+  local h leader="" role_path=/metrics
+  [[ $to != 2.* && $to != 3.[01].* ]] || role_path=/v2/stats/self
   for h in "${hosts[@]}"; do
-    if remote "$h" "$curl $url/v2/stats/self" | grep StateLeader >/dev/null; then leader=$h; else echo "$h"; fi
+    if remote "$h" "$curl $url$role_path" | grep -E 'StateLeader|^etcd_server_is_leader 1' >/dev/null; then leader=$h; else echo "$h"; fi
   done
   echo "$leader"
 }

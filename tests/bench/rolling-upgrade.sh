@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Compares quorate with a hand-written script, in one run, on three real hosts:
+# Compares quorate with a hand-written script and an Ansible playbook, in one run, on three real hosts:
 #   tests/bench/rolling-upgrade.sh [RUNS] [FROM TO]
 # Each turn: install FROM on the bare hosts, then the upgrade to TO under a writing
-# client, by the script (tests/baseline) and by quorate in turn. Soak is off and
-# backups are verified by hash on both sides; then once more with quorate's defaults
-# for the backup, to state what the trial restore costs. Needs root (the lab).
+# client, by the script, the playbook (both in tests/baseline; the playbook from 3.1 on)
+# and quorate in turn. Soak is off and backups are verified by hash; then once more with
+# quorate's default, to state what the test restore costs. Needs root (the lab).
 # Prints a table of medians; each run's figures stand in lines before it.
 set -euo pipefail
 QUORATE_PROFILE=release
@@ -14,6 +14,13 @@ QUORATE_PROFILE=release
 runs=${1:-5} from=${2:-3.1.20} to=${3:-3.2.32}
 need_root
 (cd "$REPO" && cargo build --release --example writer --bin quorate 2>&1 | tail -n 1)
+kinds=(script quorate restore)
+if [[ $from != 2.* && $from != 3.0.* ]]; then
+  kinds=(script ansible quorate restore)
+  command -v ansible-playbook >/dev/null || fail "install Ansible first: apt-get install ansible-core"
+  export LAB_PACKAGES=python3
+fi
+[[ -x /usr/bin/time ]] || fail "install GNU time first: apt-get install time"
 start_lab 3
 "$TESTS/fixtures/release-dir" "$WORK/releases" "$to" >/dev/null
 
@@ -98,6 +105,21 @@ by_script() {
   MOVED=$(grep -o '"cluster_version_s":[0-9.]*' <<<"$LINE" | cut -d: -f2)
 }
 
+cluster_version_moved() { net curl -fsS -m 2 "${ENDPOINTS%%,*}/version" | grep "\"etcdcluster\":\"${to%.*}\."; }
+
+by_ansible() {
+  local begin=$EPOCHREALTIME
+  # shellcheck disable=SC2153 # from etcd.env
+  net env LC_ALL=C.UTF-8 ANSIBLE_PIPELINING=true ANSIBLE_PYTHON_INTERPRETER=/usr/bin/python3 \
+    "ANSIBLE_SSH_CONTROL_PATH_DIR=$WORK/cp" "ANSIBLE_SSH_ARGS=-F $LAB_DIR/ssh_config -o ControlMaster=auto -o ControlPersist=10" \
+    ansible-playbook -i h1,h2,h3 "$TESTS/baseline/rolling-upgrade.yml" -e "new_binary=$("$TESTS/fixtures/get" "$to")/etcd" \
+    -e "backup_file=$WORK/ansible-snapshot.db binary=$BINARY unit=$UNIT" >"$WORK/ansible" 2>&1 </dev/null ||
+    fail "ansible: $(tail -n 20 "$WORK/ansible")"
+  TOTAL=$(awk -v a="$begin" -v b="$EPOCHREALTIME" 'BEGIN { printf "%.3f", b - a }')
+  wait_for 20 "the cluster version moves" cluster_version_moved
+  MOVED=$(awk -v a="$begin" -v b="$EPOCHREALTIME" 'BEGIN { printf "%.3f", b - a }')
+}
+
 # TOTAL: until the last member was done; MOVED: until the run ended.
 by_quorate() {
   local begin=$EPOCHREALTIME
@@ -105,10 +127,11 @@ by_quorate() {
   net /usr/bin/time -o "$WORK/time" -f '%M' "$QUORATE" -chdir="$WORK/spec" apply -auto-approve -json >"$WORK/events" 2>"$WORK/errors" ||
     fail "apply: $(tail -n 3 "$WORK/events" "$WORK/errors")"
   MOVED=$(awk -v a="$begin" -v b="$EPOCHREALTIME" 'BEGIN { printf "%.3f", b - a }')
-  # What etcd itself took to move the cluster version: the wait of the last gate.
+  # What etcd itself took to move the cluster version: the wait of the step that finishes the rung.
   local run waited
   run=$(find "$WORK/spec/.quorate/runs" -name journal.jsonl)
-  waited=$(grep '"entry":"step-done"' "$run" | tail -n 1 | grep -o '"waited_ms":[0-9]*' | cut -d: -f2)
+  waited=$(jq --slurpfile plan "${run%/*}/plan.json" 'select(.entry == "step-done"
+    and .step == ($plan[0].rungs[0].steps[] | select(.action.type == "finish") | .id)) | .waited_ms' "$run")
   TOTAL=$(awk -v a="$MOVED" -v w="$waited" 'BEGIN { printf "%.3f", a - w / 1000 }')
   MEMORY=$(tail -n 1 "$WORK/time")
 }
@@ -132,6 +155,11 @@ for ((turn = 1; turn <= runs; turn++)); do
   install
   under_writer script by_script
   echo "script $TOTAL $MOVED $STALL" | tee -a "$WORK/rows"
+  if [[ ${kinds[1]} == ansible ]]; then
+    install
+    under_writer ansible by_ansible
+    echo "ansible $TOTAL $MOVED $STALL" | tee -a "$WORK/rows"
+  fi
   install
   spec hash
   look
@@ -149,14 +177,15 @@ column_max() { grep "^$1 " "$WORK/rows" | cut -d' ' -f"$2" | sort -n | tail -n 1
 echo
 echo "rolling upgrade $from -> $to, three hosts, $runs runs, medians"
 printf '%-34s %8s %8s %14s %10s\n' "" "upgrade" "+ bump" "stall (max)" "memory"
-for kind in script quorate restore; do
+for kind in "${kinds[@]}"; do
   case $kind in
     script) label="hand-written script" ;;
+    ansible) label="Ansible playbook" ;;
     quorate) label="quorate, backup by hash" ;;
     restore) label="quorate, trial restore" ;;
   esac
   memory=-
-  [[ $kind == script ]] || memory=$(awk -v kb="$(column_max "$kind" 5)" 'BEGIN { printf "%.0f MB", kb / 1024 }')
+  [[ $kind == script || $kind == ansible ]] || memory=$(awk -v kb="$(column_max "$kind" 5)" 'BEGIN { printf "%.0f MB", kb / 1024 }')
   printf '%-34s %6.2f s %6.2f s %5.0f (%4.0f) ms %10s\n' "$label" "$(column_median "$kind" 2)" "$(column_median "$kind" 3)" \
     "$(column_median "$kind" 4)" "$(column_max "$kind" 4)" "$memory"
 done
