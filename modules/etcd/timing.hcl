@@ -26,9 +26,10 @@ stop_bound "stop-bound" {
   request_elections = 2
   requests          = 2
   margin            = "5s"
-  what              = "A member may take two requests' time to stop: one to hand leadership over (3.1+), one to let calls end (3.3+). A request takes 5 s and two election timeouts at most."
-  why               = "SIGKILL before that turns a clean stop into a crash, and 3.5.0 to 3.5.2 lose data by it. With a dead successor the hand-over really takes its full 7 s; otherwise a stop takes 0.01 to 1.2 s."
-  sources           = ["code v3.6.14:server/etcdserver/server.go", "code v3.6.14:server/embed/etcd.go", "observed 3.1.20 to 3.7.1"]
+  drains_streams_in = "3.2+"
+  what              = "A member may take two requests' time to stop: one to hand leadership over (3.1+), one to wait for open streams such as watches (3.2+). A request takes 5 s and two election timeouts at most."
+  why               = "SIGKILL before that turns a clean stop into a crash, and 3.5.0 to 3.5.2 lose data by it. With a dead successor the hand-over really takes its full 7 s; so does the wait for a watch, which never ends by itself. Otherwise a stop takes 0.01 to 1.2 s."
+  sources           = ["code v3.6.14:server/etcdserver/server.go", "code v3.6.14:server/embed/etcd.go", "code v3.2.32:embed/etcd.go", "observed 3.1.20 to 3.7.1"]
 }
 
 settle "v2-data-settle" {

@@ -108,6 +108,14 @@ impl Client {
         }
     }
 
+    /// The number of open watch streams, from `/metrics`. It only informs estimates, so any failure is `None`.
+    pub(crate) async fn watch_streams(&self) -> Option<u64> {
+        let answer = self.ask_once(&Question::get("/metrics")).await.ok()?;
+        let metrics = String::from_utf8_lossy(&answer.body);
+        let value = metrics.lines().find_map(|line| line.strip_prefix("etcd_debugging_mvcc_watch_stream_total "))?;
+        value.trim().parse().ok()
+    }
+
     /// Asks, and once more with the user's password where the member wants one.
     pub(super) async fn ask(&self, question: &Question<'_>) -> Result<Answer, EtcdError> {
         let Inner { endpoint, pass, .. } = &*self.inner;

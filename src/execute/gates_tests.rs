@@ -50,6 +50,7 @@ fn facts(id: u64) -> EtcdFacts {
         v2_size: None,
         v3_keys: None,
         hash_kv: None,
+        watch_streams: None,
         auth_enabled: None,
         denied: None,
     }

@@ -1,22 +1,24 @@
-//! Raft no-ops until every member has taken a raft snapshot that covers all that is in its log now: entries that a new
-//! version cannot read are not replayed by it then. Nothing of the data changes, and no member is restarted.
+//! Clears raft logs of entries that a new version cannot replay: sends raft no-ops until each affected member has taken a
+//! snapshot that covers its current log. No data changes, and no member restarts.
 
 use std::time::{Duration, Instant};
 
-use futures_util::future::try_join_all;
+use futures_util::future::{join_all, try_join_all};
 use futures_util::stream::{self, StreamExt as _};
 
 use crate::etcd::EtcdError;
 use crate::execute::ExecuteError;
-use crate::execute::effects::{Performer, done};
+use crate::execute::effects::{Performer, done, skipped};
 use crate::execute::event::Event;
 use crate::execute::journal::{Detail, EffectResult};
 use crate::execute::wait::millis;
+use crate::observe::inventory::V2Entries;
+use crate::observe::wal::{self, WalTail};
 use crate::plan::SERVE_V2_AGAIN;
 use crate::plan::model::{Action, RaftSnapshots, Step, V2KeysInSnapshot};
-use crate::plan::raft_snapshots::until_next;
+use crate::plan::raft_snapshots::{MOST_NO_OPS, until_next};
 use crate::runtime::newest_raft_snapshot;
-use crate::units::{MemberName, RaftIndex};
+use crate::units::{Bytes, MemberName, RaftIndex};
 
 /// No-ops that are under way at a time: clients go on beside them.
 const AT_A_TIME: usize = 32;
@@ -40,6 +42,9 @@ const LEAST_BATCH: u64 = 100;
 
 /// For the file to be written once its moment has come: it holds the whole v2 store.
 const WRITE_BOUND: Duration = Duration::from_secs(120);
+
+/// Reading more of a member's WAL than this would take longer than the no-ops.
+const MAX_WAL_READ: Bytes = Bytes::mebi(2048);
 
 /// One member, as far as it has come.
 struct Progress {
@@ -65,6 +70,7 @@ pub async fn take(performer: &Performer<'_>, step: &Step) -> Result<EffectResult
     let mut due_since: Option<Instant> = None;
     let (mut sent, mut failures) = (0_u64, 0_u32);
     let mut start: Option<RaftIndex> = None;
+    let mut clean: Option<Vec<MemberName>> = None;
     let waits = |for_what: String| {
         (performer.events)(Event::Waiting {
             step: step.id,
@@ -87,7 +93,18 @@ pub async fn take(performer: &Performer<'_>, step: &Step) -> Result<EffectResult
             }
         };
         let start = *start.get_or_insert_with(|| members.iter().map(|one| one.applied).max().unwrap_or_default());
-        let pending: Vec<&Progress> = members.iter().filter(|member| !member.covers(start)).collect();
+        let clean = match &mut clean {
+            Some(clean) => clean,
+            None => {
+                let reading = || waits("the WAL of each member to be read".to_owned());
+                clean.insert(told_while_it_lasts(clean_members(performer, &members, wanted.accepted), reading).await)
+            }
+        };
+        if clean.len() == members.len() {
+            return Ok(skipped("the new version can replay every WAL"));
+        }
+        let pending: Vec<&Progress> =
+            members.iter().filter(|member| !member.covers(start) && !clean.contains(&member.name)).collect();
         if pending.is_empty() {
             let holders: Vec<String> = members
                 .iter()
@@ -101,6 +118,12 @@ pub async fn take(performer: &Performer<'_>, step: &Step) -> Result<EffectResult
         }
         let needed = pending.iter().map(|member| member.needed).max().unwrap_or_default();
         let names: Vec<&str> = pending.iter().map(|member| member.name.as_str()).collect();
+        if needed > MOST_NO_OPS + 1 {
+            return Ok(EffectResult::Refused {
+                reason: format!("clearing the WAL of {} would take {needed} raft no-ops", names.join(", ")),
+                todo: vec!["set snapshot-count to 10000 and apply that first; nothing was stopped".to_owned()],
+            });
+        }
         let progress =
             || format!("a raft snapshot of {}: {sent} raft no-ops done, about {needed} to go", names.join(", "));
         waits(progress());
@@ -140,6 +163,25 @@ pub async fn take(performer: &Performer<'_>, step: &Step) -> Result<EffectResult
             Some(_) => {}
         }
     }
+}
+
+/// The members whose snapshot and WAL are proven to hold nothing that the new version rejects.
+async fn clean_members(
+    performer: &Performer<'_>,
+    members: &[Progress],
+    accepted: Option<V2Entries>,
+) -> Vec<MemberName> {
+    let each = members.iter().filter(|progress| progress.v2_key.is_none()).map(async |progress| {
+        let (accepted, member) = (accepted?, performer.world.member(&progress.name).ok()?);
+        let tail = WalTail {
+            data_dir: &member.site.data_dir,
+            wal_dir: member.site.wal_dir.as_deref(),
+            snapshot: progress.newest,
+            applied: progress.applied,
+        };
+        (wal::v2_entries(&member.host, &tail, MAX_WAL_READ).await? <= accepted).then(|| progress.name.clone())
+    });
+    join_all(each).await.into_iter().flatten().collect()
 }
 
 /// Whoever watches sees the time go on, also where a member hangs.

@@ -23,6 +23,7 @@ const HOST: &str = include_str!("host.txt");
 /// The answer of a probe: 0 from a host with systemd, 1 from one with plain processes, 2 as it is. Of the first two the
 /// input is made of lines with `@` and what stands in base64 after them, in plain.
 pub fn probe(bytes: &[u8]) {
+    doors::wal(bytes);
     let _ = planned(bytes);
 }
 
@@ -153,6 +154,7 @@ fn etcd(number: usize) -> EtcdFacts {
         v2_size: None,
         v3_keys: Some(1204),
         hash_kv: None,
+        watch_streams: None,
         auth_enabled: Some(false),
         denied: None,
     }

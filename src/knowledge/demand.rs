@@ -98,7 +98,12 @@ pub enum HazardKind {
     /// database, the first changes of membership as well.
     LogReplayedIntoDatabase,
     /// Entries of the v2 store behind the last raft snapshot, which the new version does not accept.
-    V2EntriesInWal { written_by: Versions },
+    V2EntriesInWal {
+        written_by: Versions,
+        /// The new version still applies the v2 entries that set member attributes and the cluster version.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        accepts_metadata: bool,
+    },
     /// A log that goes back to a time when the cluster was at one of these: the new version does not get through it.
     LogBeginsIn { versions: Versions },
     /// Learners or removed members that the v3 store remembers otherwise than the v2 store.

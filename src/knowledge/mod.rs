@@ -115,6 +115,12 @@ impl Knowledge {
         ahead.flat_map(|rung| &rung.requirements).any(|demand| matches!(demand.check, Check::NoV2Content {}))
     }
 
+    /// Whether the rung from `from` toward `to` depends on the v2 entries in the members' WALs.
+    pub(crate) fn next_rung_rejects_v2_entries(&self, from: Minor, to: &Version) -> bool {
+        let next = self.rungs.iter().filter(|rung| rung.from == from && rung.to <= to.minor());
+        next.flat_map(|rung| &rung.hazards).any(|hazard| matches!(hazard.hazard, HazardKind::V2EntriesInWal { .. }))
+    }
+
     /// The rung that leads to this minor, where etcd has a way for a completed cluster to go down it again.
     #[must_use]
     pub fn rung_down_from(&self, minor: Minor) -> Option<&Rung> {

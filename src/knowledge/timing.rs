@@ -34,15 +34,27 @@ pub struct StopBound {
     /// How many such waits may follow each other.
     pub requests: u32,
     pub margin: Span,
+    /// Versions that wait up to one request timeout for open client streams before they stop.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub drains_streams_in: Option<Versions>,
 }
 
 impl StopBound {
     /// The shortest deadline that is fair to a member with this election timeout.
     #[must_use]
     pub fn deadline(&self, election_timeout: Duration) -> Duration {
-        let request = self.request.duration().saturating_add(election_timeout.saturating_mul(self.request_elections));
+        let request = self.request_timeout(election_timeout);
         let all = request.saturating_mul(self.requests).saturating_add(self.margin.duration());
         all.max(self.at_least.duration())
+    }
+
+    /// How long a member with this election timeout lets a request wait.
+    pub(crate) fn request_timeout(&self, election_timeout: Duration) -> Duration {
+        self.request.duration().saturating_add(election_timeout.saturating_mul(self.request_elections))
+    }
+
+    pub(crate) fn drains_streams(&self, version: &Version) -> bool {
+        self.drains_streams_in.as_ref().is_some_and(|versions| versions.contains(version))
     }
 }
 
@@ -103,6 +115,8 @@ struct StopBody {
     request_elections: u32,
     requests: u32,
     margin: Span,
+    #[serde(default)]
+    drains_streams_in: Option<Versions>,
 }
 
 #[derive(Deserialize)]
@@ -130,9 +144,9 @@ impl VersionCheck {
 impl StopBound {
     pub(super) fn read(mut reader: Reader) -> Result<Self, Problem> {
         let fact = reader.fact()?;
-        let StopBody { at_least, request, request_elections, requests, margin } = reader.rest()?;
+        let StopBody { at_least, request, request_elections, requests, margin, drains_streams_in } = reader.rest()?;
         reader.done()?;
-        Ok(Self { fact, at_least, request, request_elections, requests, margin })
+        Ok(Self { fact, at_least, request, request_elections, requests, margin, drains_streams_in })
     }
 }
 

@@ -156,13 +156,14 @@ async fn all_v3(
         let (health, alarms) = asked.await.unzip();
         Ok((version, health, alarms.flatten()))
     };
-    let (version, status, list, keys, v2_keys, auth) = tokio::join!(
+    let (version, status, list, keys, v2_keys, auth, watch_streams) = tokio::join!(
         version_and_health,
         client.status(),
         client.member_list(),
         when(depth.contents, client.count_keys(Consistency::Serializable)),
         async { if features.has(Feature::V2Api) { when(depth.contents, client.v2_content()).await } else { None } },
         when(depth.contents, auth_state(client, features)),
+        when(depth.contents, client.watch_streams()),
     );
     let ((version, mut health, mut alarms), status) = (version?, status?);
     // A learner serves few calls. That it refuses the others says nothing of how it is; whether it follows a leader does.
@@ -216,6 +217,7 @@ async fn all_v3(
         v2_size: size_of(&v2_keys),
         v2_keys: troubles.unless_unsupported("its v2 keys cannot be counted", keys_of(v2_keys)),
         hash_kv: None,
+        watch_streams: watch_streams.flatten(),
         denied,
         auth_enabled: auth.and_then(|state| match state {
             AuthState::On => Some(true),
@@ -333,6 +335,7 @@ async fn all_v2(
         v2_size: size_of(&v2_keys),
         v2_keys: troubles.counted("its v2 keys cannot be counted", keys_of(v2_keys)),
         hash_kv: None,
+        watch_streams: None,
         auth_enabled: None,
         denied,
         unhealthy: troubles.told(),

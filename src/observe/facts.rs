@@ -11,13 +11,13 @@ use crate::observe::inventory::{
     BinaryFacts, CertificateFacts, DataDirFacts, EtcdProcess, HostFacts, ManagedProcess, MemberFacts, NextStart,
     RollbackPointFacts, Room, SnapFile, UNKNOWN_FILE_SYSTEM,
 };
-use crate::observe::log_head;
 use crate::observe::member::{
     AUTHORITIES, CERTIFICATES, Declared, Resolved, Setup, declared_data_dir, new_binary, resolve, version_of,
 };
 use crate::observe::options::Sources;
 use crate::observe::settings::{SettingsFile, SettingsKind, read_note};
 use crate::observe::text;
+use crate::observe::wal;
 use crate::spec::model::Runtime;
 use crate::units::{Bytes, ClusterId, MemberId, MemberName, RaftIndex, Sha256, Version, absolute};
 
@@ -175,7 +175,7 @@ fn member_facts(
         data.ran_since |= answer.data.get(&wal).is_some_and(|wal| wal.ran_since);
         data.set_aside.extend(answer.data.get(&wal).into_iter().flat_map(|wal| wal.set_aside.clone()));
         data.laid_ready.extend(answer.data.get(&wal).into_iter().flat_map(|wal| wal.laid_ready.clone()));
-        if let Some(owner) = answer.data.get(&wal).and_then(|wal| log_head::owner_of(&wal.log_head)) {
+        if let Some(owner) = answer.data.get(&wal).and_then(|wal| wal::format::owner_of(&wal.log_head)) {
             (data.member_id, data.cluster_id) = (Some(owner.0), Some(owner.1));
         }
         data.wal_dir = Some(wal);
@@ -299,7 +299,7 @@ fn binary_facts(answer: &Answer, path: &str) -> BinaryFacts {
 }
 
 fn data_dir_facts(answer: &Answer, path: &str, data: &DataDir) -> DataDirFacts {
-    let owner = log_head::owner_of(&data.log_head);
+    let owner = wal::format::owner_of(&data.log_head);
     DataDirFacts {
         path: path.to_owned(),
         has_member: data.has_member,
@@ -310,6 +310,7 @@ fn data_dir_facts(answer: &Answer, path: &str, data: &DataDir) -> DataDirFacts {
         newest_snap: data.newest_snap.as_ref().and_then(|(size, name)| snap_file(*size, name, data.snap_v2_keys)),
         v2_hidden: hidden_paths(&data.v2_hidden),
         v2_left: None,
+        wal_v2_entries: None,
         log_size: data.log_size,
         log_begins: data.log_begins,
         log_ends: data.log_ends,
@@ -407,4 +408,23 @@ fn arch(machine: &str) -> String {
         other => other,
     }
     .to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_released_rollback_point_marker_loads() {
+        let note = include_bytes!("../../tests/compat/28efd354/host/rollback-point.json");
+        let stored: serde_json::Value = serde_json::from_slice(note).unwrap();
+        let point = rollback_point(&Point { note: Some(note.to_vec()), ..Point::default() }).unwrap();
+        let loaded = serde_json::to_value(&point).unwrap();
+        for key in
+            ["member", "run", "version", "taken_at", "raft_index", "cluster_id", "member_id", "listed", "peer_urls"]
+        {
+            assert_eq!(loaded[key], stored[key], "{key}");
+        }
+        assert_eq!(point.files_then, stored["files"].as_u64());
+    }
 }

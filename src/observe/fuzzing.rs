@@ -10,6 +10,7 @@ use super::inventory::{HostFacts, OptionFact};
 use super::member::{self, Declared};
 use super::options::Sources;
 use super::records::RecordError;
+use super::wal::format::{Progress, Scan};
 use super::{access, certificates, config_file, facts, records, systemd};
 use crate::fuzzing::harmless;
 use crate::knowledge::Knowledge;
@@ -44,6 +45,16 @@ pub fn host(
     }
     let setup = member::find(&answer, &declared);
     Ok(facts::host_facts(&answer, &setup, &declared, NOW))
+}
+
+/// A WAL file, read in two pieces.
+pub fn wal(bytes: &[u8]) {
+    let mut scan = Scan::after(None);
+    let (first, second) = bytes.split_at(bytes.len() / 2);
+    if scan.feed(first) == Progress::More {
+        scan.feed(second);
+    }
+    assert!(scan.pending() <= bytes.len());
 }
 
 /// etcd's config file.

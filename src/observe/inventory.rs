@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize, Serializer};
 
-pub use data_dir::{DataDirFacts, RollbackPointFacts, SnapFile, UNKNOWN_FILE_SYSTEM, V2Left};
+pub use data_dir::{DataDirFacts, RollbackPointFacts, SnapFile, UNKNOWN_FILE_SYSTEM, V2Entries, V2Left};
 
 use crate::etcd::NO_TLS;
 use crate::observe::settings::{KeptSettings, SettingsFile};
@@ -496,6 +496,9 @@ pub struct EtcdFacts {
     pub v3_keys: Option<u64>,
     /// HashKV at the revision that all members were asked for, where the version has it.
     pub hash_kv: Option<HashKv>,
+    /// Open watch streams, from the member's metrics.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub watch_streams: Option<u64>,
     pub auth_enabled: Option<bool>,
     /// The first request that it did not let us make, with what to do. It answers others.
     #[serde(default)]

@@ -17,7 +17,6 @@ mod facts;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) mod fuzzing;
 pub mod inventory;
-mod log_head;
 mod look;
 mod member;
 #[cfg(test)]
@@ -36,6 +35,7 @@ pub mod settings;
 pub(crate) mod systemd;
 mod text;
 pub mod v2_left;
+pub(crate) mod wal;
 
 pub use access::login;
 pub use etcd_answers::{QuickOptions, quick, served_as};

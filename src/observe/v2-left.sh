@@ -1,8 +1,8 @@
-# What the v2 store still holds of users' own, where no API shows it: NONCE DATA [WAL]. The newest raft snapshot has the whole store;
+# What the v2 store still holds of users' own, where no API shows it: NONCE DATA [WAL [hidden]]. The newest raft snapshot has the whole store;
 # what was written and deleted since stands in the log. Says how many keys there are, and the first of them; and the paths
-# in that log that no listing would show.
+# in that log that no listing would show. With `hidden`, it reports only those paths.
 main() {
-    nonce=$1 data=$2 wal=${3:-$2/member/wal}
+    nonce=$1 data=$2 wal=${3:-$2/member/wal} only=${4:-}
     LC_ALL=C
     export LC_ALL
     newest='' since=0
@@ -25,6 +25,10 @@ main() {
     [ $# -eq 0 ] || grep -ahozE '(PUT|POST).{2,3}/1/([^"/]+/)*_[^"/]+' "$@" 2>/dev/null | tr '\n\0' '?\n' | awk -v nonce="$nonce" '
         { path = substr($0, index($0, "/1/") + 2) }
         !seen[path]++ { printf "\n%s hidden %s\n", nonce, path; if (++count == 64) exit }'
+    if [ "$only" = hidden ]; then
+        printf '\n%s left 0\n' "$nonce"
+        return
+    fi
     kinds='/(1|2/users|2/roles)/'
     # Keys that expire may be gone: who has some writes SYNC into the log again and again.
     methods='PUT|POST|DELETE'

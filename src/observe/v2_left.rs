@@ -30,12 +30,39 @@ pub async fn look_up(
     hosts: &BTreeMap<MemberName, Result<Host, String>>,
     (nonce, deadline): (&str, Duration),
 ) {
+    search(observation, hosts, Search::All, (nonce, deadline)).await;
+}
+
+/// Counts hidden keys on members whose v2 API lists no key. The count decides whether a backup includes the v2 store.
+pub(crate) async fn look_up_hidden(
+    observation: &mut Observation,
+    hosts: &BTreeMap<MemberName, Result<Host, String>>,
+    (nonce, deadline): (&str, Duration),
+) {
+    search(observation, hosts, Search::HiddenKeys, (nonce, deadline)).await;
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Search {
+    All,
+    HiddenKeys,
+}
+
+async fn search(
+    observation: &mut Observation,
+    hosts: &BTreeMap<MemberName, Result<Host, String>>,
+    search: Search,
+    (nonce, deadline): (&str, Duration),
+) {
     let clients = &observation.clients;
     let each = observation.inventory.members.iter_mut().map(async |view| {
         let (host, client) = (hosts.get(&view.name)?.as_ref().ok()?, clients.get(&view.name)?);
         let (Seen::Known(facts), Seen::Known(etcd)) = (&mut view.host, &mut view.etcd) else { return None };
+        if search == Search::HiddenKeys && etcd.v2_keys != Some(0) {
+            return None;
+        }
         let data_dir = &mut facts.member.as_mut()?.data_dir;
-        let told = ask(host, data_dir, (nonce, deadline)).await?;
+        let told = ask(host, data_dir, search, (nonce, deadline)).await?;
         let mut further = hidden_paths(&told.hidden);
         further.retain(|path| !data_dir.v2_hidden.contains(path));
         match &mut etcd.v2_keys {
@@ -51,10 +78,16 @@ pub async fn look_up(
     join_all(each).await;
 }
 
-async fn ask(host: &Host, data_dir: &DataDirFacts, (nonce, deadline): (&str, Duration)) -> Option<Told> {
+async fn ask(
+    host: &Host,
+    data_dir: &DataDirFacts,
+    search: Search,
+    (nonce, deadline): (&str, Duration),
+) -> Option<Told> {
     let script = Script { name: "look for v2 keys", text: SCRIPT, privilege: Privilege::Elevated, deadline };
-    let wal = data_dir.outer_wal_dir().map_or("", String::as_str);
-    let output = host.script(&script, &[nonce, &data_dir.path, wal]).await.ok()?;
+    let wal = data_dir.wal_dir.as_deref().unwrap_or_default();
+    let only = if search == Search::HiddenKeys { "hidden" } else { "" };
+    let output = host.script(&script, &[nonce, &data_dir.path, wal, only]).await.ok()?;
     read(&String::from_utf8_lossy(&output.stdout), nonce)
 }
 

@@ -326,6 +326,8 @@ fn member_after(cluster: &Cluster, view: &MemberView, answer: Option<&EtcdFacts>
     if let Some(facts) = &mut host.member {
         facts.binary.version = Some(cluster.version.clone());
         facts.binary.sha256 = digest;
+        // Restarts write new entries.
+        facts.data_dir.wal_v2_entries = None;
         if cluster.rollback_points.enabled == Toggle::On {
             let (mut copy, wal) = (rollback_point_size(facts), facts.data_dir.wal_size.unwrap_or_default());
             if facts.data_dir.outer_wal_dir().is_some()

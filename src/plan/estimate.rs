@@ -71,6 +71,12 @@ pub fn member(operations: &[Operation], after: &[Gate]) -> Span {
     sum(operations.chain([wait(after)]))
 }
 
+/// The same, for a member that waits `drain` for its clients when it is stopped.
+pub(crate) fn member_with_drain(operations: &[Operation], after: &[Gate], drain: Span) -> Span {
+    let stops = operations.iter().any(|operation| matches!(operation, Operation::Stop { .. }));
+    sum(stops.then_some(drain).into_iter().chain([member(operations, after)]))
+}
+
 /// The waits among the gates that are certain.
 pub fn wait(after: &[Gate]) -> Span {
     let waits = after.iter().map(|gate| match gate {

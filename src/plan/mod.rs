@@ -9,6 +9,7 @@ mod anew;
 mod backup;
 pub mod basis;
 mod bring_up;
+mod clients;
 mod climb;
 mod config_keys;
 mod create;

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::knowledge::{Cure, Hazard, HazardKind, Knowledge};
+use crate::observe::inventory::V2Entries;
 use crate::plan::findings::{Findings, Words};
 use crate::plan::model::{RaftSnapshots, V2KeysInSnapshot};
 use crate::plan::survey::{Survey, Surveyed};
@@ -43,7 +44,7 @@ pub fn needed(
     if members.is_empty() {
         return None;
     }
-    let no_ops = survey.members.iter().filter_map(|member| {
+    let no_ops = survey.members.iter().filter(|member| !is_clean(member, hazard)).filter_map(|member| {
         let count = *members.get(&member.view.name)?;
         let applied = member.etcd().and_then(|etcd| etcd.raft_applied_index.or(etcd.raft_index)).unwrap_or_default();
         let newest = member.facts().and_then(|facts| facts.data_dir.newest_snap.as_ref()).map(|snap| snap.index);
@@ -57,7 +58,30 @@ pub fn needed(
         HazardKind::LogBeginsIn { .. } => V2KeysInSnapshot::Kept,
         _ => V2KeysInSnapshot::Refused,
     };
-    Some(RaftSnapshots { hazard: hazard.fact.name.clone(), v2_keys, members, no_ops, within })
+    Some(RaftSnapshots {
+        hazard: hazard.fact.name.clone(),
+        v2_keys,
+        accepted: accepted(hazard),
+        members,
+        no_ops,
+        within,
+    })
+}
+
+/// The v2 entries that the new version can replay, if the hazard is about them.
+fn accepted(hazard: &Hazard) -> Option<V2Entries> {
+    match hazard.hazard {
+        HazardKind::V2EntriesInWal { accepts_metadata: true, .. } => Some(V2Entries::Metadata),
+        HazardKind::V2EntriesInWal { accepts_metadata: false, .. } => Some(V2Entries::None),
+        _ => None,
+    }
+}
+
+/// Whether the member's WAL was read and needs no clearing. The step still checks it again, since it may change.
+fn is_clean(member: &Surveyed<'_>, hazard: &Hazard) -> bool {
+    let Some(data) = member.facts().map(|facts| &facts.data_dir) else { return false };
+    let snapshot_has_keys = data.newest_snap.as_ref().is_some_and(|snap| snap.v2_keys);
+    !snapshot_has_keys && data.wal_v2_entries.zip(accepted(hazard)).is_some_and(|(found, accepted)| found <= accepted)
 }
 
 /// Those that run the new version already have it behind them.
@@ -96,7 +120,8 @@ pub fn check(
     survey: &Survey<'_>,
     findings: &mut Findings,
 ) {
-    let concerned = |member: &&Surveyed<'_>| is_open(member, way) && is_concerned(member, hazard);
+    let concerned =
+        |member: &&Surveyed<'_>| is_open(member, way) && is_concerned(member, hazard) && !is_clean(member, hazard);
     for member in survey.members.iter().filter(concerned) {
         let Some(count) = snapshot_count(knowledge, member, option).filter(|count| *count > MOST_NO_OPS) else {
             continue;

@@ -239,7 +239,7 @@ fn hazard_of(hazard: &Hazard, (knowledge, way): (&Knowledge, &Way), survey: &Sur
             }
         }
         HazardKind::V2EntriesInWal { .. } | HazardKind::LogBeginsIn { .. } => match &hazard.cure {
-            // A step of its own clears them, whether there are any or not.
+            // A step of its own finds and clears them.
             Cure::RaftSnapshotByNoOps { snapshot_count_option } => {
                 raft_snapshots::check(hazard, snapshot_count_option, (knowledge, way), survey, findings);
             }

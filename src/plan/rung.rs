@@ -1,16 +1,13 @@
 //! A rung with its words: where the point of no return is, what clients notice, what the advisories say.
 
-use crate::knowledge::{Feature, MixedRollback, Rung as KnownRung, WayBack};
+use crate::knowledge::{MixedRollback, Rung as KnownRung, WayBack};
 use crate::plan::findings::whom;
-use crate::plan::model::{Action, NoReturn, Note, Operation, Rung, Step};
+use crate::plan::model::{NoReturn, Note, Rung, Step};
 use crate::plan::survey::{Survey, Surveyed};
 use crate::plan::target::{Direction, Way};
-use crate::plan::{Input, hold, hosts};
+use crate::plan::{Input, clients, hold, hosts};
 use crate::spec::model::{HoldPoint, Toggle};
-use crate::units::{MemberName, Span, Version};
-
-/// Until there is a new leader, where the old one cannot hand over: 1 to 2 s.
-const LONGEST_ELECTION: Span = Span::from_secs(2);
+use crate::units::{MemberName, Version};
 
 /// The rung with its words: where the point of no return is, what clients notice, what the advisories say.
 pub fn of(input: &Input<'_>, survey: &Survey<'_>, way: &Way, steps: Vec<Step>) -> Rung {
@@ -79,7 +76,7 @@ pub fn of(input: &Input<'_>, survey: &Survey<'_>, way: &Way, steps: Vec<Step>) -
             .hold_before
             .and_then(|HoldPoint::NoReturn| hold::goes_on(input.held, survey, way, &steps)),
     });
-    let mut clients = clients(input, way, &steps);
+    let mut clients = clients_of(input, &way.from, &steps);
     if way.goes_down() {
         clients.push(format!("what {from} brought is not there any more from the moment when etcd is told to go down"));
     }
@@ -125,44 +122,7 @@ fn after_completion(ways: &[WayBack], rollback_points: Toggle, without_point: &[
     format!("only {}{none_of}", ways.join("; or "))
 }
 
-fn clients(input: &Input<'_>, way: &Way, steps: &[Step]) -> Vec<String> {
-    clients_of(input, &way.from, steps)
-}
-
-/// What clients notice of members that run `from` and are stopped one by one.
+/// What clients notice when members that run `from` are stopped one by one.
 pub fn clients_of(input: &Input<'_>, from: &Version, steps: &[Step]) -> Vec<String> {
-    let stops = |step: &Step| match &step.action {
-        Action::Member(action) => action.operations.iter().any(|operation| matches!(operation, Operation::Stop { .. })),
-        _ => false,
-    };
-    if !steps.iter().any(stops) {
-        return vec!["nothing: no member is stopped".to_owned()];
-    }
-    let features = input.knowledge.features(from);
-    let mut lines =
-        vec!["connections to a member break when it is stopped; clients go on with another endpoint".to_owned()];
-    lines.push(if features.has(Feature::MoveLeader) {
-        "writes pause some hundredths of a second when leadership is handed over".to_owned()
-    } else if features.has(Feature::HandsOverAtStop) {
-        "writes pause about 0.1 s when the leader is stopped: it hands leadership over".to_owned()
-    } else {
-        format!(
-            "writes pause 1 to 2 s when the leader is stopped, and some may fail: {} cannot hand leadership over, an \
-             election follows",
-            from.minor()
-        )
-    });
-    if let Some(bound) = input.cluster.rollout.availability.max_stall {
-        let elects = !features.has(Feature::MoveLeader) && !features.has(Feature::HandsOverAtStop);
-        let surely = if elects && bound < LONGEST_ELECTION {
-            ": here that is to be expected, for an election takes longer"
-        } else {
-            ""
-        };
-        lines.push(format!(
-            "when no member answers for longer than {bound}, the member in hand is brought up, and the run halts \
-             (max_stall){surely}"
-        ));
-    }
-    lines
+    clients::notes(input, from, steps)
 }

@@ -185,7 +185,7 @@ fn stop_timeout(
     }
 }
 
-fn election_timeout(member: &Surveyed<'_>, knowledge: &Knowledge) -> Duration {
+pub(crate) fn election_timeout(member: &Surveyed<'_>, knowledge: &Knowledge) -> Duration {
     let version = member.etcd().map(|etcd| &etcd.server_version);
     let version = version.or_else(|| member.facts()?.binary.version.as_ref());
     let set = member.facts().and_then(|facts| facts.option("election-timeout")).map(|option| option.value.as_str());

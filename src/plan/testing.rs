@@ -186,6 +186,7 @@ pub fn data_dir() -> DataDirFacts {
         log_size: None,
         v2_hidden: Vec::new(),
         v2_left: None,
+        wal_v2_entries: None,
         has_served: false,
         free: Bytes::mebi(20 * 1024),
         device: None,

@@ -21,7 +21,7 @@ use crate::plan::settings;
 use crate::plan::settle;
 use crate::plan::survey::{Standing, Survey, Surveyed};
 use crate::plan::target::{self, Way};
-use crate::plan::{first_write, raft_snapshots, v2_content};
+use crate::plan::{clients, first_write, raft_snapshots, v2_content};
 use crate::spec::model::{Cluster, Toggle};
 use crate::units::{Bytes, MemberName, RaftIndex, Sha256, Span, Version};
 
@@ -225,10 +225,7 @@ fn take_raft_snapshots(from: &Ingredients<'_>, to_change: &[Surveyed<'_>], steps
     };
     let (estimate, to) = (raft_snapshots::estimate(&needed), &from.way.to);
     let why = match needed.v2_keys {
-        V2KeysInSnapshot::Refused => format!(
-            "entries of the v2 store may be left in the logs of the members: {to} could not read them, and would end at its \
-             start"
-        ),
+        V2KeysInSnapshot::Refused => format!("{to} exits at startup if the WAL holds v2 entries that it cannot replay"),
         V2KeysInSnapshot::Kept => format!(
             "the logs of these members go back further than {to} can follow: it would come up, and serve no v3 API"
         ),
@@ -371,7 +368,8 @@ fn member_step(from: &Ingredients<'_>, member: &Surveyed<'_>, is_first: bool, st
             binary.path
         ));
     }
-    let estimate = estimate::member(&operations, &after);
+    let drain = clients::drain_time(from.survey, from.knowledge, &runs);
+    let estimate = estimate::member_with_drain(&operations, &after, drain);
     let action = MemberAction {
         member: name,
         role,

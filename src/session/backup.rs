@@ -17,6 +17,7 @@ impl Session {
     /// Looks at the cluster and takes one backup, verified as the spec says.
     pub async fn backup(&self, stop: StopSignal, events: Events<'_>) -> Result<BackupSummary, SessionError> {
         let mut live = self.look(Toggle::Off).await?;
+        live.count_hidden_v2_keys().await;
         let wanted = self.plan_backup(&live, &Found::default())?.wanted;
         live.found = get(self, wanted, events).await?;
         let missing = || SessionError::NoTools { missing: live.found.missing.clone() };

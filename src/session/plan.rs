@@ -10,7 +10,7 @@ use crate::artifact::{Platform, warm_up};
 use crate::execute::journal::Entry;
 use crate::execute::world::RestoreWorld;
 use crate::observe::inventory::{Device, Holds, Inventory, MemberView, PlaceHere};
-use crate::observe::{Observation, ObserveOptions, SeenFiles, conclude, look_at, peer_names, v2_left};
+use crate::observe::{Observation, ObserveOptions, SeenFiles, conclude, look_at, peer_names, v2_left, wal};
 use crate::plan::model::{Kind, Plan};
 use crate::plan::pace::{self, StepTook};
 use crate::plan::{Creation, Input, basis, plan, refused_creation, replacing, wanted_releases};
@@ -62,6 +62,11 @@ impl Live {
         seen
     }
 
+    /// Completes the count of v2 keys before a backup is planned. This reads the members' WALs, so other commands skip it.
+    pub(super) async fn count_hidden_v2_keys(&mut self) {
+        v2_left::look_up_hidden(&mut self.observation, &self.hosts, (&new_id(), PROBE_DEADLINE.duration())).await;
+    }
+
     /// Lets the locks go, and closes all connections.
     pub async fn close(self) {
         self.locks.held.release().await;
@@ -89,23 +94,26 @@ impl Session {
             peer_names::look_up(&self.cluster, members, &live.hosts, (&new_id(), PROBE_DEADLINE.duration())).await;
         }
         let lowest = members.iter().filter_map(|view| view.etcd.known()).map(|etcd| etcd.server_version.minor()).min();
-        if lowest.is_some_and(|lowest| self.modules.knowledge.ends_v2_content(lowest, &self.cluster.version)) {
+        let (knowledge, declared) = (&self.modules.knowledge, &self.cluster.version);
+        let ends_v2_content = lowest.is_some_and(|lowest| knowledge.ends_v2_content(lowest, declared));
+        if ends_v2_content {
             v2_left::look_up(&mut live.observation, &live.hosts, (&new_id(), PROBE_DEADLINE.duration())).await;
         }
+        if lowest.is_some_and(|lowest| knowledge.next_rung_rejects_v2_entries(lowest, declared)) {
+            wal::look_up(&mut live.observation, &live.hosts).await;
+        }
         let (held, creation) = (self.held(), self.creation());
-        let inventory = &live.observation.inventory;
-        let input = |found: &Found| (found.pins(), found.missing.clone());
-        let decide = |(pins, missing): (Vec<_>, Vec<_>)| {
+        let decide = |live: &Live, found: &Found| {
             plan(&Input {
-                releases: &pins,
-                missing_releases: &missing,
+                releases: &found.pins(),
+                missing_releases: &found.missing,
                 held: held.as_ref(),
-                ..self.input(&live, creation)
+                ..self.input(live, creation)
             })
         };
         // Nothing is fetched for a plan that would be refused for other reasons, or that has nothing to do.
-        let first = decide(input(&Found::default()));
-        let wanted = wanted_releases(&self.cluster, inventory, &self.modules.knowledge);
+        let first = decide(&live, &Found::default());
+        let wanted = wanted_releases(&self.cluster, &live.observation.inventory, knowledge);
         let refusals = match first {
             Ok(plan) if plan.releases_needed() => Vec::new(),
             Ok(plan) => return Ok(Planned { plan: self.at_its_pace(plan), live }),
@@ -119,8 +127,11 @@ impl Session {
         }
         tracing::debug!("getting the releases");
         let found = get(self, wanted, events).await?;
+        if !ends_v2_content {
+            live.count_hidden_v2_keys().await;
+        }
         tracing::debug!("planning");
-        match decide(input(&found)) {
+        match decide(&live, &found) {
             Ok(plan) => {
                 live.found = found;
                 Ok(Planned { plan: self.at_its_pace(plan), live })
@@ -189,7 +200,10 @@ impl Session {
         let digest = saved.digest();
         let is_of_it = |run: &StoredRun| {
             let started = run.journal.lines.first().map(|line| &line.entry);
-            matches!(started, Some(Entry::RunStarted { plan, .. }) if *plan == digest) && has_succeeded(run)
+            // An earlier release may have serialized the same plan differently, and so recorded another digest.
+            let same = matches!(started, Some(Entry::RunStarted { plan, .. }) if *plan == digest)
+                || run.plan.as_ref() == Ok(saved);
+            same && has_succeeded(run)
         };
         let mut runs = changing_runs(&self.state, &self.cluster.name)?;
         Ok(runs.find_map(|(id, run)| run.ok().filter(is_of_it).map(|_| id)))

@@ -130,6 +130,7 @@ fn etcd(world: &World, no: MemberNo, members: &ListedMembers) -> EtcdFacts {
         v2_size: None,
         v3_keys: release.v3.then_some(12_000),
         hash_kv: None,
+        watch_streams: None,
         auth_enabled: Some(false),
         denied: None,
     };
@@ -398,6 +399,7 @@ fn facts(world: &World, no: MemberNo) -> MemberFacts {
             log_size: None,
             v2_hidden: Vec::new(),
             v2_left: None,
+            wal_v2_entries: None,
             has_served: false,
             free: free(world, no),
             device: Some(DISK),

@@ -313,7 +313,7 @@ pub fn effect<'a>(effect: &'a Effect, action: Option<&Action>) -> (Option<&'a Me
         Effect::Backup => (None, "take and verify the backup".to_owned()),
         Effect::FirstWrite => (None, format!("put the key {FIRST_KEY}, and delete it again")),
         Effect::DeleteV2Keys => (None, "delete all keys of the v2 API".to_owned()),
-        Effect::TakeRaftSnapshots => (None, "raft no-ops until each member takes a raft snapshot".to_owned()),
+        Effect::TakeRaftSnapshots => (None, "check the WALs, and force a raft snapshot where one is needed".to_owned()),
         Effect::EnableDowngrade => (None, "tell etcd to go down".to_owned()),
         Effect::CancelDowngrade => (None, "tell etcd not to go down any more".to_owned()),
         Effect::CompareData => (None, "compare the data of all members".to_owned()),

@@ -165,11 +165,20 @@ pub(super) fn headline(plan: &Plan, action: &Action) -> String {
             let others = others.iter().map(|other| format!(", {other}")).collect::<String>();
             format!("all {} keys of the v2 API{others}, which the next minor does not have", grouped(*keys))
         }
-        Action::TakeRaftSnapshots(snapshots) => format!(
-            "{}: raft no-ops, about {}, until each has taken a raft snapshot; no key changes, no member restarts",
-            whom(plan, snapshots.members.keys()),
-            grouped(snapshots.no_ops)
-        ),
+        Action::TakeRaftSnapshots(snapshots) => {
+            let (members, no_ops) = (whom(plan, snapshots.members.keys()), grouped(snapshots.no_ops));
+            let work = match snapshots.accepted {
+                Some(_) if snapshots.no_ops == 0 => {
+                    "check that the WAL still holds no rejected v2 entries, and clear it with raft no-ops if it does"
+                        .to_owned()
+                }
+                Some(_) => {
+                    format!("if the WAL holds rejected v2 entries, force a raft snapshot with about {no_ops} no-ops")
+                }
+                None => format!("force a raft snapshot with about {no_ops} no-ops"),
+            };
+            format!("{members}: {work}; no key changes, no member restarts")
+        }
         Action::EnableDowngrade(order) => format!(
             "all members: etcd is told to go down to {} (`downgrade validate`, `enable`); no member is stopped",
             order.to

@@ -84,13 +84,23 @@ born_on_3_4() {
   assert_eq "$(data_v3)" "$v3" "v3 data"
 }
 
+plan_mentions() { has_text "$(quorate plan -var release=3.6.14)" "$1"; }
+
 born_on_3_5() {
   local v3
   use_process_spec young 'soak = "0s"' 'verify = "hash"'
   apply 3.5.33
   put_data_v3
   v3=$(data_v3)
-  with_own_modules apply 3.6.14
+  ask_for_health
+  say "a cluster created on 3.5 needs no no-ops, and its plan knows of open watches"
+  etcdctl3 watch data/1 >/dev/null 2>&1 &
+  wait_for 20 "the plan counts the watch" plan_mentions "open watch streams (1 now)"
+  pkill -P $!
+  assert_eq "$(quorate plan -json -var release=3.6.14 | jq '.plan.rungs[0].steps[].action.no_ops // empty')" 0 "planned no-ops"
+  apply 3.6.14
+  assert_eq "$(jq -r 'select(.entry == "outcome" and .effect.effect == "take-raft-snapshots") | .result.result' "$(journal)")" skipped
+  assert_eq "$(snapshots)" 0 "raft snapshots"
   say "3.7 without the cure"
   fails_without 3.7.1 "unmarshal should never fail"
   at_version 3.6.14

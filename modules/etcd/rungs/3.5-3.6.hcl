@@ -39,7 +39,7 @@ rung "3.5" "3.6" {
   }
 
   hazard "leftover-v2-entries-3.6" {
-    hazard  = { v2-entries-in-wal = { written_by = "2.0..3.4" } }
+    hazard  = { v2-entries-in-wal = { written_by = "2.0..3.4", accepts_metadata = true } }
     cure    = { raft-snapshot-by-no-ops = { snapshot_count_option = "snapshot-count" } }
     what    = "Raft entries of the v2 store that are in the WAL since the last raft snapshot end a 3.6 member about a second after its start. A health check of 3.4.28 and older writes one each time, one of later members that serve the v2 API as well: a cluster that never had a v2 key has them."
     why     = "A raft snapshot comes only every 100,000 entries: months on a quiet cluster, so that a quick climb from 3.4 meets them."

@@ -31,6 +31,9 @@ pub struct DataDirFacts {
     /// declared version does not bear it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub v2_left: Option<V2Left>,
+    /// The v2 entries in the WAL after the newest raft snapshot. `None` if the WAL was not read, or not completely.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub wal_v2_entries: Option<V2Entries>,
     /// What is in the files of its log, where there is no such snapshot: all v2 data is there then. Of a file whose
     /// room is only reserved (3.x) nothing is known, and it does not count.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -157,4 +160,15 @@ pub struct V2Left {
     pub keys: u64,
     /// The first of them, as they are named to people.
     pub first: Vec<String>,
+}
+
+/// Which v2 entries a raft log holds. Each variant includes the ones before it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum V2Entries {
+    None,
+    /// Member attributes and the cluster version, which etcd 3.5 and older write as v2 entries.
+    Metadata,
+    /// Other v2 requests: writes, quorum reads, health checks and key expiry.
+    Requests,
 }

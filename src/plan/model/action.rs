@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use crate::observe::inventory::V2Entries;
 use crate::plan::model::{MemberAction, MemberReplacement, ReplaceAction, Replacement, RestoreAction, RestoreSource};
 use crate::runtime::CreateSpec;
 use crate::spec::model::Verify;
@@ -135,6 +136,10 @@ pub struct RaftSnapshots {
     pub hazard: String,
     #[serde(default)]
     pub v2_keys: V2KeysInSnapshot,
+    /// The v2 entries that the new version can replay. A member whose WAL holds no others needs no snapshot. Without this
+    /// field, every member takes one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub accepted: Option<V2Entries>,
     /// By member: entries between two raft snapshots, as it is configured.
     pub members: BTreeMap<MemberName, u64>,
     /// As many no-ops as it takes, by what was seen; for people.

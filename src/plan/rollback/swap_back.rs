@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use crate::observe::settings::SettingsChange;
+use crate::plan::clients;
 use crate::plan::findings::{Findings, Words};
 use crate::plan::model::{
     Action, BinaryChange, Gate, MemberAction, Moment, Operation, Plan, Refusal, ReleasePin, Replacement, Role, Step,
@@ -310,7 +311,8 @@ fn member_step(
         (false, Role::Leader) => "the leader goes last: one change of leadership, not several".to_owned(),
         (false, _) => "a follower: stopping it costs no election".to_owned(),
     };
-    let takes = estimate::member(&operations, &after);
+    let drain = clients::drain_time(from.survey, from.knowledge, &runs);
+    let takes = estimate::member_with_drain(&operations, &after, drain);
     let action = MemberAction {
         member: name,
         role,

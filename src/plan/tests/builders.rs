@@ -189,6 +189,7 @@ fn etcd(number: usize, listed: &ListedMembers, running: &str) -> EtcdFacts {
         v2_size: None,
         v3_keys: v3.then_some(12_000),
         hash_kv: features.has(Feature::HashKv).then_some(hash),
+        watch_streams: None,
         auth_enabled: Some(false),
         denied: None,
         server_version: running,

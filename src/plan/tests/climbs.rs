@@ -3,6 +3,7 @@
 use insta::assert_snapshot;
 
 use super::builders::*;
+use crate::observe::inventory::V2Entries;
 use crate::plan::model::{Action, Kind, Plan};
 use crate::units::{Bytes, Minor, Version};
 
@@ -249,4 +250,25 @@ fn a_log_that_nobody_has_cut_since_2_x_is_cleared_before_3_5() {
     let whole = healthy("2.3.8").to("3.5.33").by(&["3.0.17", "3.1.20", "3.2.32", "3.3.27", "3.4.45"]);
     let whole = whole.every_facts(|facts| begins(facts, Minor::new(2, 1)));
     assert_eq!(cleared(&whole.v2_data(0, Bytes::mebi(1)).plan().unwrap()).len(), 1);
+}
+
+#[test]
+fn a_wal_that_the_new_version_can_replay_needs_no_no_ops() {
+    let holding = |from: &str, to: &str, entries: V2Entries| {
+        healthy(from).to(to).every_facts(|facts| facts.data_dir.wal_v2_entries = Some(entries))
+    };
+    let no_ops = |situation: Situation| cleared(&situation.plan().unwrap());
+    assert_eq!(no_ops(holding("3.5.33", "3.6.14", V2Entries::Metadata)), [(0, 3)]);
+    assert_eq!(no_ops(holding("3.5.33", "3.6.14", V2Entries::Requests)), [(95_693, 3)]);
+    assert_eq!(no_ops(holding("3.6.14", "3.7.1", V2Entries::None)), [(0, 3)]);
+    assert_eq!(no_ops(holding("3.6.14", "3.7.1", V2Entries::Metadata)), [(5_693, 3)]);
+    // One member whose WAL could not be read is enough.
+    let unread = holding("3.5.33", "3.6.14", V2Entries::None).facts("m2", |facts| facts.data_dir.wal_v2_entries = None);
+    assert_eq!(no_ops(unread), [(95_693, 3)]);
+    // Today's WAL says nothing about the WAL after the next restart.
+    assert_eq!(no_ops(holding("3.5.33", "3.7.1", V2Entries::None).by(&["3.6.14"])), [(0, 3), (5_693, 3)]);
+    // A high snapshot-count matters only if no-ops are needed.
+    let rare = |entries| holding("3.5.33", "3.6.14", entries).option("m1", "snapshot-count", "9000000");
+    assert_eq!(no_ops(rare(V2Entries::Metadata)), [(0, 3)]);
+    rare(V2Entries::Requests).refused("leftover-v2-entries-3.6");
 }

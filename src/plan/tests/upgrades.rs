@@ -187,3 +187,20 @@ fn where_only_the_v2_api_ever_wrote_one_key_is_written_through_v3_before_3_2() {
     assert_eq!(writes_first(&v2_only.plan().unwrap()).as_deref(), Some("v2-only-data-3.2"));
     assert_snapshot!(v2_only.planned());
 }
+
+#[test]
+fn open_watches_lengthen_the_estimate_of_every_stop() {
+    let plan = |from: &str, to: &str, streams: u64| {
+        let situation = healthy(from).to(to).option("m1", "election-timeout", "2500");
+        situation.etcd("m2", |etcd| etcd.watch_streams = Some(streams)).plan().unwrap()
+    };
+    let seconds = |plan: &Plan| plan.summary.estimate.duration().as_secs();
+    let notes = |plan: &Plan| plan.rungs[0].clients.join("\n");
+    let (idle, watched) = (plan("3.4.45", "3.5.33", 0), plan("3.4.45", "3.5.33", 40));
+    // The request timeout is 5 s plus two election timeouts.
+    assert_eq!(seconds(&watched), seconds(&idle) + 3 * 10);
+    assert!(notes(&watched).contains("open watch streams (40 now)") && !notes(&idle).contains("watch streams"));
+    assert!(notes(&idle).contains("can hang for 10s"), "{}", notes(&idle));
+    // 3.1 does not wait for streams.
+    assert_eq!(seconds(&plan("3.1.20", "3.2.32", 40)), seconds(&plan("3.1.20", "3.2.32", 0)));
+}

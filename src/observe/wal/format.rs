@@ -1,0 +1,316 @@
+//! The format of etcd's write-ahead log, which all versions share: a sequence of length-prefixed protobuf records.
+//! See `wal/decoder.go` for the frames and `wal/wal.go` (`Create`, `cut`) for the record types.
+
+use prost::Message as _;
+
+use crate::observe::inventory::V2Entries;
+use crate::units::{ClusterId, MemberId, RaftIndex};
+
+const METADATA_RECORD: i64 = 1;
+const ENTRY_RECORD: i64 = 2;
+const SNAPSHOT_RECORD: i64 = 5;
+
+/// `raftpb.EntryNormal`. The other entry types are membership changes.
+const NORMAL_ENTRY: i32 = 0;
+
+/// The low 56 bits of a frame header hold the record's length.
+const LENGTH_BITS: u64 = 0x00ff_ffff_ffff_ffff;
+
+/// Set when the record is padded to eight bytes.
+const HAS_PADDING: u64 = 1 << 63;
+
+/// `walpb.Record`.
+#[derive(Clone, PartialEq, prost::Message)]
+struct Record {
+    #[prost(int64, tag = "1")]
+    kind: i64,
+    #[prost(bytes = "vec", tag = "3")]
+    data: Vec<u8>,
+}
+
+/// `etcdserverpb.Metadata`.
+#[derive(Clone, PartialEq, prost::Message)]
+struct Metadata {
+    #[prost(uint64, tag = "1")]
+    member_id: u64,
+    #[prost(uint64, tag = "2")]
+    cluster_id: u64,
+}
+
+/// `walpb.Snapshot`.
+#[derive(Clone, PartialEq, prost::Message)]
+struct Snapshot {
+    #[prost(uint64, tag = "1")]
+    index: u64,
+}
+
+/// `raftpb.Entry`.
+#[derive(Clone, PartialEq, prost::Message)]
+struct Entry {
+    #[prost(int32, tag = "1")]
+    kind: i32,
+    #[prost(uint64, tag = "3")]
+    index: u64,
+    #[prost(bytes = "vec", tag = "4")]
+    data: Vec<u8>,
+}
+
+/// An entry's payload is a v2 `Request` or an `InternalRaftRequest`. Field 2 is the method of the first, and a nested v2
+/// `Request` in the second, where v3 requests leave it out.
+#[derive(Clone, PartialEq, prost::Message)]
+struct Request {
+    #[prost(bytes = "vec", optional, tag = "2")]
+    method: Option<Vec<u8>>,
+    #[prost(bytes = "vec", tag = "3")]
+    path: Vec<u8>,
+}
+
+enum Frame {
+    /// A record, and the number of bytes that its frame takes.
+    Record(Record, usize),
+    /// The bytes end inside the frame.
+    Incomplete,
+    /// Zeros: etcd preallocates its files, and has written nothing from here on.
+    End,
+    /// Corrupt, or being written at this moment.
+    Invalid,
+}
+
+fn frame(bytes: &[u8]) -> Frame {
+    let Some((header, rest)) = bytes.split_first_chunk::<8>() else { return Frame::Incomplete };
+    let header = u64::from_le_bytes(*header);
+    let Ok(length) = usize::try_from(header & LENGTH_BITS) else { return Frame::Invalid };
+    if length == 0 {
+        return Frame::End;
+    }
+    let padding = if header & HAS_PADDING == 0 { 0 } else { usize::from(header.to_le_bytes()[7] & 7) };
+    let Some(padded) = rest.get(..length.saturating_add(padding)) else { return Frame::Incomplete };
+    Record::decode(&padded[..length]).map_or(Frame::Invalid, |record| Frame::Record(record, 8 + padded.len()))
+}
+
+/// The member and cluster that wrote a WAL file, from its first bytes. `None` if it is no WAL file or is cut short.
+pub fn owner_of(mut head: &[u8]) -> Option<(MemberId, ClusterId)> {
+    while let Frame::Record(record, size) = frame(head) {
+        if record.kind == METADATA_RECORD {
+            let metadata = Metadata::decode(record.data.as_slice()).ok()?;
+            let owner = (MemberId(metadata.member_id), ClusterId(metadata.cluster_id));
+            return (metadata.cluster_id != 0).then_some(owner);
+        }
+        head = &head[size..];
+    }
+    None
+}
+
+/// Finds the v2 entries that a member would replay at its next start: those after its newest raft snapshot.
+pub(crate) struct Scan {
+    snapshot: u64,
+    /// etcd ignores a snapshot file that its WAL does not record, and replays from an older one.
+    snapshot_recorded: bool,
+    /// Every entry after the snapshot was seen, up to this index.
+    reached: u64,
+    found: V2Entries,
+    /// The start of a frame whose end has not been read yet.
+    pending: Vec<u8>,
+}
+
+/// Whether a scan wants more of the current file.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Progress {
+    More,
+    FileDone,
+}
+
+impl Scan {
+    pub(crate) fn after(snapshot: Option<RaftIndex>) -> Self {
+        let index = snapshot.map_or(0, |index| index.0);
+        let (snapshot_recorded, found) = (snapshot.is_none(), V2Entries::None);
+        Self { snapshot: index, snapshot_recorded, reached: index, found, pending: Vec::new() }
+    }
+
+    pub(crate) fn start_file(&mut self) {
+        self.pending.clear();
+    }
+
+    /// Takes the next bytes of the current file.
+    pub(crate) fn feed(&mut self, bytes: &[u8]) -> Progress {
+        self.pending.extend_from_slice(bytes);
+        let mut used = 0;
+        loop {
+            match frame(&self.pending[used..]) {
+                Frame::Record(record, size) => {
+                    self.record(&record);
+                    used += size;
+                }
+                Frame::Incomplete => {
+                    self.pending.drain(..used);
+                    return Progress::More;
+                }
+                Frame::End | Frame::Invalid => return Progress::FileDone,
+            }
+        }
+    }
+
+    /// Bytes held for a frame that is not complete yet.
+    pub(crate) fn pending(&self) -> usize {
+        self.pending.len()
+    }
+
+    /// No further entry can change the result.
+    pub(crate) fn is_decided(&self) -> bool {
+        self.found == V2Entries::Requests
+    }
+
+    /// `None` unless the scan saw, without a gap, every entry that the member has applied.
+    pub(crate) fn result(&self, applied: RaftIndex) -> Option<V2Entries> {
+        let complete = self.snapshot_recorded && self.reached >= applied.0;
+        (complete || self.is_decided()).then_some(self.found)
+    }
+
+    fn record(&mut self, record: &Record) {
+        match record.kind {
+            SNAPSHOT_RECORD => {
+                let snapshot = Snapshot::decode(record.data.as_slice());
+                self.snapshot_recorded |= snapshot.is_ok_and(|snapshot| snapshot.index == self.snapshot);
+            }
+            ENTRY_RECORD => {
+                let Ok(entry) = Entry::decode(record.data.as_slice()) else { return };
+                if entry.index <= self.snapshot || entry.index > self.reached.saturating_add(1) {
+                    return;
+                }
+                // A new leader may overwrite uncommitted entries, so the index can go back. The overwritten ones still count.
+                self.reached = entry.index;
+                if entry.kind == NORMAL_ENTRY {
+                    self.found = self.found.max(classify(&entry.data));
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
+/// Follows `applyEntryNormal` and `v2ToV3Request` of etcd 3.6. A payload that cannot be decoded counts as the worst kind.
+fn classify(payload: &[u8]) -> V2Entries {
+    let Ok(request) = Request::decode(payload) else { return V2Entries::Requests };
+    let Some(method_or_nested) = &request.method else { return V2Entries::None };
+    if is_metadata(&request) || Request::decode(method_or_nested.as_slice()).is_ok_and(|nested| is_metadata(&nested)) {
+        V2Entries::Metadata
+    } else {
+        V2Entries::Requests
+    }
+}
+
+fn is_metadata(request: &Request) -> bool {
+    let member = request.path.strip_prefix(b"/0/members/").and_then(|rest| rest.strip_suffix(b"/attributes"));
+    let is_attributes = member.is_some_and(|id| (1..=16).contains(&id.len()) && id.iter().all(u8::is_ascii_hexdigit));
+    request.method.as_deref() == Some(b"PUT") && (is_attributes || request.path == b"/0/version")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn framed(kind: i64, data: Vec<u8>) -> Vec<u8> {
+        let record = Record { kind, data }.encode_to_vec();
+        let padding = (8 - record.len() % 8) % 8;
+        let mut frame = record.len() as u64;
+        if padding > 0 {
+            frame |= HAS_PADDING | (padding as u64) << 56;
+        }
+        [frame.to_le_bytes().as_slice(), &record, &vec![0; padding]].concat()
+    }
+
+    fn log(cluster_id: u64) -> Vec<u8> {
+        let metadata = Metadata { member_id: 7, cluster_id }.encode_to_vec();
+        [framed(4, Vec::new()), framed(METADATA_RECORD, metadata), framed(2, vec![1; 40]), vec![0; 64]].concat()
+    }
+
+    #[test]
+    fn reads_the_owner_of_a_log() {
+        assert_eq!(owner_of(&log(0xcafe)), Some((MemberId(7), ClusterId(0xcafe))));
+    }
+
+    #[test]
+    fn a_truncated_or_foreign_file_has_no_owner() {
+        let whole = log(0xcafe);
+        let needed = 2 * 8 + framed(4, Vec::new()).len();
+        for length in 0..needed {
+            assert_eq!(owner_of(&whole[..length]), None, "{length}");
+        }
+        for bytes in [&[0_u8; 512][..], &[0xff; 512], b"#!/bin/sh\necho this is no log at all\n", &log(0)] {
+            assert_eq!(owner_of(bytes), None);
+        }
+    }
+
+    fn v2(method: &str, path: &str) -> Vec<u8> {
+        Request { method: Some(method.into()), path: path.into() }.encode_to_vec()
+    }
+
+    fn nested(request: Vec<u8>) -> Vec<u8> {
+        Request { method: Some(request), path: Vec::new() }.encode_to_vec()
+    }
+
+    /// A v3 put (field 4) of this value.
+    fn v3_put(value: &[u8]) -> Vec<u8> {
+        [&[0x22, u8::try_from(value.len()).unwrap()], value].concat()
+    }
+
+    fn entry(index: u64, data: Vec<u8>) -> Vec<u8> {
+        framed(ENTRY_RECORD, Entry { kind: NORMAL_ENTRY, index, data }.encode_to_vec())
+    }
+
+    fn snapshot(index: u64) -> Vec<u8> {
+        framed(SNAPSHOT_RECORD, Snapshot { index }.encode_to_vec())
+    }
+
+    /// The result must not depend on where the reads end.
+    fn scan(records: &[Vec<u8>], snapshot: Option<u64>, applied: u64) -> Option<V2Entries> {
+        let file = [records.concat(), vec![0; 64]].concat();
+        let results = [1, 7, file.len()].map(|chunk_size| {
+            let mut scan = Scan::after(snapshot.map(RaftIndex));
+            let _ = file.chunks(chunk_size).find(|chunk| scan.feed(chunk) == Progress::FileDone);
+            scan.result(RaftIndex(applied))
+        });
+        assert!(results.iter().all(|result| *result == results[0]), "{results:?}");
+        results[0]
+    }
+
+    #[test]
+    fn classifies_entries_as_etcd_3_6_does() {
+        for (payload, expected) in [
+            (Vec::new(), V2Entries::None),
+            (v3_put(b"value"), V2Entries::None),
+            (v3_put(&v2("QGET", "/1/looks-like-v2")), V2Entries::None),
+            (v2("PUT", "/0/version"), V2Entries::Metadata),
+            (v2("PUT", "/0/members/8e9e05c52164694d/attributes"), V2Entries::Metadata),
+            (nested(v2("PUT", "/0/version")), V2Entries::Metadata),
+            (v2("PUT", "/1/0/version"), V2Entries::Requests),
+            (v2("DELETE", "/0/version"), V2Entries::Requests),
+            (v2("QGET", ""), V2Entries::Requests),
+            (v2("SYNC", ""), V2Entries::Requests),
+            (nested(v2("PUT", "/1/key")), V2Entries::Requests),
+            (vec![0xff; 3], V2Entries::Requests),
+        ] {
+            assert_eq!(scan(&[entry(1, payload.clone())], None, 1), Some(expected), "{payload:?}");
+        }
+    }
+
+    #[test]
+    fn entries_up_to_the_snapshot_do_not_count() {
+        let log = [entry(1, v2("QGET", "")), entry(2, v2("PUT", "/0/version")), entry(3, v3_put(b"x"))];
+        let with_snapshot = |index| scan(&[&log[..], &[snapshot(index)]].concat(), Some(index), 3);
+        assert_eq!(scan(&log, None, 3), Some(V2Entries::Requests));
+        assert_eq!(with_snapshot(1), Some(V2Entries::Metadata));
+        assert_eq!(with_snapshot(2), Some(V2Entries::None));
+    }
+
+    #[test]
+    fn an_incomplete_scan_proves_nothing() {
+        let put = |index| entry(index, v3_put(b"x"));
+        assert_eq!(scan(&[put(1), put(2), put(2), put(3)], None, 3), Some(V2Entries::None));
+        assert_eq!(scan(&[put(1), put(2)], None, 3), None, "the log ends early");
+        assert_eq!(scan(&[put(1), put(3)], None, 3), None, "an entry is missing");
+        assert_eq!(scan(&[put(2), put(3)], None, 3), None, "the first file is missing");
+        assert_eq!(scan(&[put(1), framed(0, vec![1])[..9].to_vec(), put(2)], None, 2), None, "a record is corrupt");
+        assert_eq!(scan(&[put(1), put(2), put(3)], Some(2), 3), None, "the snapshot is not recorded");
+    }
+}

@@ -1,0 +1,120 @@
+//! Reads a running member's write-ahead log to find v2 entries, which etcd 3.6 and 3.7 fail to replay.
+//!
+//! The files are read in growing chunks, because most of the newest one is preallocated and not worth transferring.
+
+pub(crate) mod format;
+
+use std::collections::BTreeMap;
+
+use futures_util::future::join_all;
+
+use self::format::{Progress, Scan};
+use crate::host::{Command, Host};
+use crate::observe::inventory::{Seen, V2Entries};
+use crate::observe::look::Observation;
+use crate::units::{Bytes, MemberName, RaftIndex};
+
+/// A plan must be quick, so it reads less than a run does. Its estimate then assumes that the log needs clearing.
+const MAX_READ_FOR_PLAN: Bytes = Bytes::mebi(64);
+
+/// The unit in which `dd` reads and skips.
+const BLOCK_SIZE: u64 = 256 * 1024;
+/// Blocks of a WAL file in one read.
+const MAX_BLOCKS_PER_READ: u64 = 16;
+
+/// Far above etcd's request size limit: a longer record is corrupt.
+const MAX_RECORD_SIZE: usize = 64 * 1024 * 1024;
+
+/// The part of a member's log that its next start replays.
+pub(crate) struct WalTail<'a> {
+    pub data_dir: &'a str,
+    pub wal_dir: Option<&'a str>,
+    pub snapshot: Option<RaftIndex>,
+    /// The member's applied index, observed before the log is read.
+    pub applied: RaftIndex,
+}
+
+/// Records the v2 entries of every member that answers.
+pub(crate) async fn look_up(observation: &mut Observation, hosts: &BTreeMap<MemberName, Result<Host, String>>) {
+    let each = observation.inventory.members.iter_mut().map(async |view| {
+        let host = hosts.get(&view.name)?.as_ref().ok()?;
+        let (Seen::Known(facts), Seen::Known(etcd)) = (&mut view.host, &view.etcd) else { return None };
+        let data = &mut facts.member.as_mut()?.data_dir;
+        let tail = WalTail {
+            data_dir: &data.path,
+            wal_dir: data.wal_dir.as_deref(),
+            snapshot: data.newest_snap.as_ref().map(|snap| snap.index),
+            applied: etcd.raft_applied_index?,
+        };
+        data.wal_v2_entries = v2_entries(host, &tail, MAX_READ_FOR_PLAN).await;
+        Some(())
+    });
+    join_all(each).await;
+}
+
+/// The v2 entries in the tail. `None` if the tail is unreadable, incomplete or larger than `limit`.
+pub(crate) async fn v2_entries(host: &Host, tail: &WalTail<'_>, limit: Bytes) -> Option<V2Entries> {
+    let dir = tail.wal_dir.map_or_else(|| format!("{}/member/wal", tail.data_dir), str::to_owned);
+    let listing = output_of(host, "ls", &["--", &format!("{dir}/")]).await?;
+    let listing = String::from_utf8_lossy(&listing);
+    let mut scan = Scan::after(tail.snapshot);
+    let mut remaining = limit.0;
+    for name in files_from(&listing, tail.snapshot.unwrap_or_default()) {
+        scan.start_file();
+        let (mut skip, mut count) = (0, 1);
+        while !scan.is_decided() {
+            let operands = [
+                format!("if={dir}/{name}"),
+                format!("bs={BLOCK_SIZE}"),
+                format!("skip={skip}"),
+                format!("count={count}"),
+            ];
+            let chunk = output_of(host, "dd", &operands.each_ref().map(String::as_str)).await?;
+            let size = chunk.len() as u64;
+            if scan.feed(&chunk) == Progress::FileDone || size < count * BLOCK_SIZE {
+                remaining = remaining.saturating_sub(size);
+                break;
+            }
+            remaining = remaining.checked_sub(size).filter(|_| scan.pending() <= MAX_RECORD_SIZE)?;
+            (skip, count) = (skip + count, (count * 4).min(MAX_BLOCKS_PER_READ));
+        }
+    }
+    scan.result(tail.applied)
+}
+
+async fn output_of(host: &Host, program: &str, args: &[&str]) -> Option<Vec<u8>> {
+    match host.run(&Command::new(program, args)).await {
+        Ok(output) if output.success() => return Some(output.stdout),
+        Ok(output) => tracing::debug!(stderr = %String::from_utf8_lossy(&output.stderr), "cannot read the WAL"),
+        Err(error) => tracing::debug!(%error, "cannot read the WAL"),
+    }
+    None
+}
+
+/// The files that hold `index` and all later entries, in order. A file is named `SEQUENCE-FIRST_INDEX.wal`, in hexadecimal.
+fn files_from(listing: &str, index: RaftIndex) -> Vec<&str> {
+    let mut files: Vec<(u64, u64, &str)> = listing
+        .lines()
+        .filter_map(|name| {
+            let (sequence, first) = name.strip_suffix(".wal")?.split_once('-')?;
+            Some((u64::from_str_radix(sequence, 16).ok()?, u64::from_str_radix(first, 16).ok()?, name))
+        })
+        .collect();
+    files.sort_unstable();
+    let start = files.iter().rposition(|(_, first, _)| *first <= index.0).unwrap_or_default();
+    files[start..].iter().map(|(.., name)| *name).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn reads_from_the_file_that_holds_the_snapshot() {
+        let listing = "0.tmp\n2-30.wal\n0-0.wal\n1-10.wal\n1-10.wal.broken\n";
+        assert_eq!(files_from(listing, RaftIndex(0)), ["0-0.wal", "1-10.wal", "2-30.wal"]);
+        assert_eq!(files_from(listing, RaftIndex(0x2f)), ["1-10.wal", "2-30.wal"]);
+        assert_eq!(files_from(listing, RaftIndex(0x30)), ["2-30.wal"]);
+        assert!(files_from("", RaftIndex(0)).is_empty());
+    }
+}
