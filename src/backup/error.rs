@@ -21,6 +21,10 @@ pub enum BackupError {
         "{path}: {reason}\n  do: use another backup (`quorate backup list` shows which there are), and find out what changed this one"
     )]
     Damaged { path: PathBuf, reason: String },
+    #[error(
+        "{path} is not a usable etcd snapshot: {reason}\n  do: use a file that `etcdctl snapshot save` wrote, uncompressed and unchanged"
+    )]
+    NotASnapshot { path: PathBuf, reason: String },
     #[error("{path}: there is a backup of that name already")]
     AlreadyThere { path: PathBuf },
     #[error("\"{id}\" cannot name a backup: use letters, digits, '-', '_' and '.'")]
@@ -76,6 +80,10 @@ impl BackupError {
 
     pub(super) fn file(path: impl Into<PathBuf>, error: &std::io::Error) -> Self {
         Self::File { path: path.into(), reason: error.to_string() }
+    }
+
+    pub(crate) fn not_a_snapshot(path: impl Into<PathBuf>, reason: &impl std::fmt::Display) -> Self {
+        Self::NotASnapshot { path: path.into(), reason: reason.to_string() }
     }
 
     /// Of a backup that was complete once.

@@ -34,6 +34,7 @@ mod unfinished;
 mod v2;
 pub mod v2_compare;
 mod v3;
+mod v3_compare;
 
 #[cfg(test)]
 mod tests;
@@ -56,8 +57,10 @@ pub use open::{BackupFile, Opened, open};
 pub use pack::Packed;
 pub use relay::relay_if_asked;
 pub use removed::removed_members;
+pub(crate) use take::take_with_follower;
 pub use take::{Taken, take};
 pub use unfinished::{begin_restore, end_restore, unfinished_restore};
+pub(crate) use v3_compare::LiveMember;
 
 use crate::etcd::{Client, Login};
 use crate::host::Host;

@@ -9,6 +9,7 @@ use time::{OffsetDateTime, UtcOffset};
 use super::folder::PartDir;
 use super::manifest::{self, Check, Manifest, SNAPSHOT, V2_ARCHIVE, V2Content, V3Content};
 use super::trial::Release;
+use super::v3_compare::LiveMember;
 use super::{BackupError, Request, V2Part, V3Part, v2, v3};
 use crate::etcd::VersionAnswer;
 use crate::spec::model::Verify;
@@ -51,6 +52,14 @@ struct Parts {
 
 /// Takes one backup. On an error there is none, and nothing of it is left.
 pub async fn take(request: &Request<'_>) -> Result<Taken, BackupError> {
+    take_with_follower(request, None).await
+}
+
+/// As [`take`], but the test restore is compared with `follower`, which spares the source the reads.
+pub(crate) async fn take_with_follower(
+    request: &Request<'_>,
+    follower: Option<LiveMember<'_>>,
+) -> Result<Taken, BackupError> {
     let started = Instant::now();
     let part = PartDir::create(request.dir, request.id)?;
     let identity = identify(request).await?;
@@ -58,7 +67,7 @@ pub async fn take(request: &Request<'_>) -> Result<Taken, BackupError> {
         Verify::Restore => Some(Release::find(&request.tools).await?),
         Verify::Hash => None,
     };
-    let parts = collect(request, release.as_ref(), part.path()).await?;
+    let parts = collect(request, follower, release.as_ref(), part.path()).await?;
     let manifest = Manifest {
         format: Manifest::FORMAT,
         id: request.id.to_owned(),
@@ -113,10 +122,15 @@ async fn identify(request: &Request<'_>) -> Result<Identity, BackupError> {
     Ok(Identity { version, member_id, raft_index })
 }
 
-async fn collect(request: &Request<'_>, release: Option<&Release>, dir: &Path) -> Result<Parts, BackupError> {
+async fn collect(
+    request: &Request<'_>,
+    follower: Option<LiveMember<'_>>,
+    release: Option<&Release>,
+    dir: &Path,
+) -> Result<Parts, BackupError> {
     let mut meanwhile = "";
     for _ in 0..ATTEMPTS {
-        match attempt(request, release, dir).await? {
+        match attempt(request, follower, release, dir).await? {
             Outcome::Done(parts) => return Ok(parts),
             Outcome::Again(what) => meanwhile = what,
         }
@@ -135,7 +149,12 @@ async fn collect(request: &Request<'_>, release: Option<&Release>, dir: &Path) -
 
 /// The snapshot first: the db in it must not be older than the raft snapshot in the v2 backup, nor newer than its end
 /// (etcd skips v3 entries up to the index that the db says it has).
-async fn attempt(request: &Request<'_>, release: Option<&Release>, dir: &Path) -> Result<Outcome<Parts>, BackupError> {
+async fn attempt(
+    request: &Request<'_>,
+    follower: Option<LiveMember<'_>>,
+    release: Option<&Release>,
+    dir: &Path,
+) -> Result<Outcome<Parts>, BackupError> {
     let mut parts = Parts { v3: None, v2: None, checks: Vec::new() };
     let mut saved = None;
     if let Some(part) = request.v3 {
@@ -152,13 +171,9 @@ async fn attempt(request: &Request<'_>, release: Option<&Release>, dir: &Path) -
     }
     let Some(release) = release else { return Ok(Outcome::Done(parts)) };
     if let Some((part, saved)) = &saved {
-        match v3::prove(request, *part, release, dir, saved).await? {
-            Outcome::Done((content, checks)) => {
-                parts.v3 = Some(content);
-                parts.checks.extend(checks);
-            }
-            Outcome::Again(what) => return Ok(Outcome::Again(what)),
-        }
+        let (content, checks) = v3::prove(request, *part, follower, (release, dir), saved).await?;
+        parts.v3 = Some(content);
+        parts.checks.extend(checks);
     }
     if let Some(pulled) = &pulled {
         let db = saved.as_ref().map(|(_, saved)| saved);

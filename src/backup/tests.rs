@@ -1,5 +1,6 @@
 //! Backups of real etcd members that are written to all the while. Needs `QUORATE_TEST_ETCD`; skipped without it.
 
+mod compaction;
 mod refused;
 mod trial;
 
@@ -64,6 +65,15 @@ impl Scene {
     }
 
     async fn take<'a>(&'a self, id: &'a str, change: impl FnOnce(&mut Request<'a>)) -> Result<Taken, BackupError> {
+        self.take_with_follower(id, None, change).await
+    }
+
+    async fn take_with_follower<'a>(
+        &'a self,
+        id: &'a str,
+        follower: Option<LiveMember<'a>>,
+        change: impl FnOnce(&mut Request<'a>),
+    ) -> Result<Taken, BackupError> {
         let mut request = Request {
             cluster: &self.cluster,
             id,
@@ -86,7 +96,7 @@ impl Scene {
             progress: &|_| {},
         };
         change(&mut request);
-        let taken = take(&request).await?;
+        let taken = take_with_follower(&request, follower).await?;
         manifest::as_its_schema_says(&taken.path);
         Ok(taken)
     }

@@ -6,12 +6,12 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use super::manifest::{Check, SNAPSHOT, V3Content};
-use super::take::Outcome;
 use super::trial::{Release, Start, Trial, deadline_for};
-use super::{BackupError, Progress, Request, V3Compare, V3Part, folder};
+use super::v3_compare::{LiveMember, LiveSummary, Verified};
+use super::{BackupError, Progress, Request, V3Part, folder};
 use crate::etcd::snapshot::{self, SnapshotFacts};
-use crate::etcd::{EtcdError, KeyDigest};
-use crate::units::{Bytes, RaftIndex, Revision};
+use crate::etcd::{Client, SnapshotDb};
+use crate::units::{Advised, Bytes, RaftIndex, Revision};
 
 /// The digest at the end of a snapshot, which is not part of the database.
 const TRAILER: u64 = 32;
@@ -77,117 +77,74 @@ pub(super) async fn save(
     Ok(Saved { facts, at_least, applied })
 }
 
-/// Restores it, starts it, compares it. [`Outcome::Again`] where the live cluster no longer knows the revision.
+/// Restores the snapshot, starts it, and compares it with `follower` or with the member that it was taken from.
 pub(super) async fn prove(
     request: &Request<'_>,
     part: V3Part,
-    release: &Release,
-    dir: &Path,
+    follower: Option<LiveMember<'_>>,
+    (release, dir): (&Release, &Path),
     saved: &Saved,
-) -> Result<Outcome<(V3Content, Vec<Check>)>, BackupError> {
-    let size = saved.facts.size;
-    let within = deadline_for(size);
-    (request.progress)(Progress::Restoring { within });
-    let data_dir = dir.join("trial-v3");
-    release.restore_snapshot(&dir.join(SNAPSHOT), &data_dir, size).await?;
-    (request.progress)(Progress::Starting { within });
-    let trial = Trial::start(release, &data_dir, size, Start::Plain).await?;
-    (request.progress)(Progress::Comparing { within });
-    let compared = compare(request, part, &trial, saved).await;
+) -> Result<(V3Content, Vec<Check>), BackupError> {
+    let (path, size, data_dir) = (dir.join(SNAPSHOT), saved.facts.size, dir.join("trial-v3"));
+    let revisions = SnapshotDb::read(&path, SnapshotDb::revisions).await;
+    let revision = revisions.map_err(|error| BackupError::not_a_snapshot(&path, &error))?.current;
+    let source = LiveMember { name: request.source.name, client: request.source.client };
+    let restore = async {
+        let within = deadline_for(size);
+        (request.progress)(Progress::Restoring { within });
+        release.restore_snapshot(&path, &data_dir, size).await?;
+        (request.progress)(Progress::Starting { within });
+        let trial = Trial::start(release, &data_dir, size, Start::Plain).await?;
+        (request.progress)(Progress::Comparing { within });
+        Ok::<_, BackupError>(trial)
+    };
+    let read_live = async { Ok(follower.unwrap_or(source).summarize(part.compare, revision).await) };
+    let (live, trial) = tokio::try_join!(read_live, restore)?;
+    let compared = async {
+        check_revision(&trial.client, revision, saved).await?;
+        compare(part, (follower, source), live, &trial.client, revision).await
+    };
+    let compared = compared.await;
     trial.stop().await;
     let removed = tokio::fs::remove_dir_all(&data_dir).await;
-    let outcome = compared?;
+    let (Verified { check, keys }, follower_problem) = compared?;
     removed.map_err(|error| BackupError::file(&data_dir, &error))?;
     // The restore of some releases was caught changing the file it reads.
-    snapshot::verify(&dir.join(SNAPSHOT), Some(saved.facts.sha256)).await?;
-    Ok(outcome)
+    snapshot::verify(&path, Some(saved.facts.sha256)).await?;
+    Ok((V3Content { revision, keys, ..saved.content() }, follower_problem.into_iter().chain([check]).collect()))
 }
 
+/// The copy may be ahead of the snapshot, because its leases expire while it runs.
+async fn check_revision(copy: &Client, of_snapshot: Revision, saved: &Saved) -> Result<(), BackupError> {
+    let restored = copy.status().await.map_err(BackupError::of_copy)?.revision.min(of_snapshot);
+    let wanted = of_snapshot.max(saved.at_least);
+    if restored < wanted {
+        let (restored, live) = (restored.to_string(), format!("{wanted} at the snapshot"));
+        return Err(BackupError::Differs { what: "revision", restored, live });
+    }
+    Ok(())
+}
+
+/// `live` is the follower's summary if there is a follower. A follower that fails, or holds other data, must not cost the
+/// backup: the source decides then, and the returned check records why.
 async fn compare(
-    request: &Request<'_>,
     part: V3Part,
-    trial: &Trial,
-    saved: &Saved,
-) -> Result<Outcome<(V3Content, Vec<Check>)>, BackupError> {
-    let restored = trial.client.status().await.map_err(BackupError::of_copy)?.revision;
-    if restored < saved.at_least {
-        return Err(BackupError::Differs {
-            what: "revision",
-            restored: restored.to_string(),
-            live: format!("{} before the snapshot", saved.at_least),
-        });
-    }
-    let mut content = V3Content { revision: restored, ..saved.content() };
-    if part.compare == V3Compare::HashKv {
-        match same_hash(request, trial, restored).await? {
-            HashVerdict::Equal(check) => return Ok(Outcome::Done((content, vec![check]))),
-            HashVerdict::NotComparable => {}
-        }
-    }
-    let Outcome::Done(digest) = same_digest(request, trial, restored).await? else {
-        return Ok(Outcome::Again("compacted the revision of the snapshot away"));
+    (follower, source): (Option<LiveMember<'_>>, LiveMember<'_>),
+    live: Result<LiveSummary, BackupError>,
+    copy: &Client,
+    at: Revision,
+) -> Result<(Verified, Option<Check>), BackupError> {
+    let compared = async { follower.unwrap_or(source).compare(live?, copy, at).await }.await;
+    let (follower, error) = match (follower, compared) {
+        (Some(follower), Err(error)) => (follower, error),
+        (_, compared) => return Ok((compared?, None)),
     };
-    let check = Check {
-        what: format!("trial restore, all keys at revision {restored}"),
-        result: format!("{} keys, digest {} as on the live cluster", digest.keys, digest.digest.short()),
+    let verified = source.compare(source.summarize(part.compare, at).await?, copy, at).await?;
+    let problem = Check {
+        what: format!("comparison with follower {}", follower.name),
+        result: format!("failed, so {} was used: {}", source.name, Advised::of(&error.to_string()).seen),
     };
-    content.keys = Some(digest);
-    Ok(Outcome::Done((content, vec![check])))
-}
-
-enum HashVerdict {
-    Equal(Check),
-    /// Compacted meanwhile, or one side has no HashKV: hashes say nothing.
-    NotComparable,
-}
-
-/// Up to 3.4 there is none at the very revision that was compacted to, though its keys can be read.
-fn has_no_hash(error: &EtcdError) -> bool {
-    error.is_unsupported() || matches!(error, EtcdError::Compacted { .. })
-}
-
-async fn same_hash(request: &Request<'_>, trial: &Trial, at: Revision) -> Result<HashVerdict, BackupError> {
-    let restored = match trial.client.hash_kv(at).await {
-        Ok(hash) => hash,
-        Err(error) if has_no_hash(&error) => return Ok(HashVerdict::NotComparable),
-        Err(error) => return Err(BackupError::of_copy(error)),
-    };
-    let live = match request.source.client.hash_kv(at).await {
-        Ok(hash) => hash,
-        Err(error) if has_no_hash(&error) => return Ok(HashVerdict::NotComparable),
-        Err(error) => return Err(error.into()),
-    };
-    if live.compact_revision != restored.compact_revision {
-        return Ok(HashVerdict::NotComparable);
-    }
-    if live.hash != restored.hash {
-        return Err(BackupError::Differs {
-            what: "HashKV",
-            restored: format!("{:08x} at revision {at}", restored.hash),
-            live: format!("{:08x}", live.hash),
-        });
-    }
-    Ok(HashVerdict::Equal(Check {
-        what: format!("trial restore, HashKV at revision {at}"),
-        result: format!("{:08x} as on the live cluster", live.hash),
-    }))
-}
-
-async fn same_digest(request: &Request<'_>, trial: &Trial, at: Revision) -> Result<Outcome<KeyDigest>, BackupError> {
-    let restored = match trial.client.digest_at(Some(at)).await {
-        Ok(digest) => digest,
-        Err(error) => return Err(BackupError::of_copy(error)),
-    };
-    let live = match request.source.client.digest_at(Some(at)).await {
-        Ok(digest) => digest,
-        Err(EtcdError::Compacted { .. }) => return Ok(Outcome::Again("compacted the revision of the snapshot away")),
-        Err(error) => return Err(error.into()),
-    };
-    if live == restored {
-        return Ok(Outcome::Done(restored));
-    }
-    let told = |digest: &KeyDigest| format!("{} keys, digest {} at revision {at}", digest.keys, digest.digest.short());
-    Err(BackupError::Differs { what: "keys", restored: told(&restored), live: told(&live) })
+    Ok((verified, Some(problem)))
 }
 
 /// The database of a saved snapshot, without the digest at its end, as `member/snap/db` of a data directory.

@@ -6,7 +6,9 @@
 //! where a member wants a login first), never reaches past the one endpoint, and knows nothing of hosts and nothing of plans.
 
 mod answers;
+mod bolt;
 mod client;
+mod compare;
 mod denied;
 mod digest;
 mod error;
@@ -14,8 +16,11 @@ mod error;
 pub(crate) mod fuzzing;
 mod grpc;
 mod http;
+mod key_ranges;
 mod login;
+mod pages;
 pub mod snapshot;
+mod snapshot_db;
 mod stream;
 mod tls;
 mod v2;
@@ -42,9 +47,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 pub use client::Client;
+pub(crate) use compare::{Comparison, KeyMismatch, compare_copy, compare_members};
 pub(crate) use error::shown;
 pub use error::{Denial, EtcdError, NO_TLS, NOT_FOR_LEARNERS};
 pub use login::Login;
+pub(crate) use snapshot_db::SnapshotDb;
 pub use v2tree::{V2Key, V2Node, V2Tree};
 
 use crate::observe::inventory::ListedMember;

@@ -244,7 +244,7 @@ impl Client {
     ) -> Result<pb::RangeResponse, EtcdError> {
         self.begin(name, request, deadline, |channel, request| async move {
             pb::kv_client::KvClient::with_origin(channel, origin())
-                .max_decoding_message_size(super::digest::PAGE_LIMIT.0 as usize)
+                .max_decoding_message_size(super::pages::PAGE_LIMIT.0 as usize)
                 .range(request)
                 .await
         })

@@ -52,8 +52,11 @@ async fn compared(world: &World, tell: Tell<'_>, kind: Kind) -> Result<EffectRes
     }
     match by_hash(world, tell).await {
         // Up to 3.4 there is no hash at the very revision that was compacted to, though its keys can be read.
-        Err(ExecuteError::Etcd(EtcdError::Compacted { .. })) => compare_keys::compare(world, tell, oldest).await,
-        result => result,
+        Ok(None) | Err(ExecuteError::Etcd(EtcdError::Compacted { .. })) => {
+            compare_keys::compare(world, tell, oldest).await
+        }
+        Ok(Some(verdict)) => Ok(verdict),
+        Err(error) => Err(error),
     }
 }
 
@@ -69,8 +72,8 @@ async fn has_v2_keys(world: &World) -> Result<bool, ExecuteError> {
     Ok(keys > 0)
 }
 
-async fn by_hash(world: &World, tell: Tell<'_>) -> Result<EffectResult, ExecuteError> {
-    let mut last = Vec::new();
+/// `None` if a compaction came between the members' answers in every try.
+async fn by_hash(world: &World, tell: Tell<'_>) -> Result<Option<EffectResult>, ExecuteError> {
     for _ in 0..MOST_TRIES {
         let statuses = join_all(world.members.values().map(|member| member.client.status())).await;
         let mut lowest: Option<Revision> = None;
@@ -79,26 +82,22 @@ async fn by_hash(world: &World, tell: Tell<'_>) -> Result<EffectResult, ExecuteE
             lowest = Some(lowest.map_or(status.revision, |lowest| lowest.min(status.revision)));
         }
         let Some(revision) = lowest else {
-            return Ok(skipped("there are no members"));
+            return Ok(Some(skipped("there are no members")));
         };
         let longest = world.members.values().map(|member| member.client.hash_deadline()).max().unwrap_or_default();
         let asked = Outstanding::new(tell, ("the hash of all data", longest), world.members.keys());
         let each = world.members.iter().map(|(name, member)| asked.of(name, member.client.hash_kv(revision)));
         let answers = join_all(each).await;
-        last = Vec::new();
+        let mut hashes = Vec::new();
         for (name, answer) in world.members.keys().zip(answers) {
-            last.push((name, answer?));
+            hashes.push((name, answer?));
         }
-        if let Some(verdict) = verdict(revision, &last) {
-            return Ok(verdict);
+        if let Some(verdict) = verdict(revision, &hashes) {
+            return Ok(Some(verdict));
         }
         tokio::time::sleep(PAUSE).await;
     }
-    Ok(EffectResult::Failed {
-        todo: vec!["apply again when the cluster is quieter".to_owned()],
-        reason: format!("members were compacted at different revisions in {MOST_TRIES} tries: {}", list(&last)),
-        log: Vec::new(),
-    })
+    Ok(None)
 }
 
 /// `None` when the answers cannot be compared.

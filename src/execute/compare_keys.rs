@@ -4,7 +4,7 @@
 use futures_util::future::join_all;
 
 use crate::backup::v2_compare;
-use crate::etcd::{Client, Consistency, EtcdError, KeyDigest, V2Tree};
+use crate::etcd::{Client, Comparison, Consistency, EtcdError, KeyDigest, V2Tree, compare_members};
 use crate::execute::ExecuteError;
 use crate::execute::compare::Tell;
 use crate::execute::effects::{done, skipped};
@@ -72,7 +72,10 @@ async fn v3(members: &[(&MemberName, &Client)]) -> Result<Compared, ExecuteError
     });
     let mut digests: Vec<(&MemberName, KeyDigest)> = Vec::new();
     for digest in join_all(each).await {
-        digests.push(digest?);
+        match digest {
+            Err(EtcdError::Compacted { .. }) => return v3_page_by_page(members).await,
+            digest => digests.push(digest?),
+        }
     }
     let Some((reference, first)) = digests.first() else { return Ok(Compared::Nothing) };
     let differences: Vec<String> = digests
@@ -92,6 +95,19 @@ async fn v3(members: &[(&MemberName, &Client)]) -> Result<Compared, ExecuteError
         return Ok(Compared::Differs(differences));
     }
     Ok(Compared::Equal(KeysCompared { keys: first.keys, digest: first.digest }))
+}
+
+/// For a cluster that compacts faster than its keys can be read at one revision.
+async fn v3_page_by_page(members: &[(&MemberName, &Client)]) -> Result<Compared, ExecuteError> {
+    let Some(((reference, first), others)) = members.split_first() else { return Ok(Compared::Nothing) };
+    let clients: Vec<&Client> = others.iter().map(|(_, client)| *client).collect();
+    Ok(match compare_members(first, &clients).await? {
+        Comparison::Equal(digest) => Compared::Equal(KeysCompared { keys: digest.keys, digest: digest.digest }),
+        Comparison::Differs(page) => Compared::Differs(vec![format!(
+            "v3 at revision {}: {} differs from {reference} in key {}",
+            page.revision, others[page.member].0, page.key
+        )]),
+    })
 }
 
 /// The first member is read before the others and after them; what each of them holds must lie in between.

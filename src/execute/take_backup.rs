@@ -2,11 +2,15 @@
 
 use std::path::Path;
 use std::sync::Mutex;
+use std::time::Duration;
 
+use futures_util::StreamExt as _;
+use futures_util::stream::FuturesUnordered;
 use time::OffsetDateTime;
 
 use crate::backup::{
-    Progress, Request, Source, Tools, TrialListens, V2Part, V3Compare, V3Part, removed_members, take as take_one,
+    LiveMember, Progress, Request, Source, Tools, TrialListens, V2Part, V3Compare, V3Part, removed_members,
+    take_with_follower,
 };
 use crate::execute::ExecuteError;
 use crate::execute::effects::{Performer, done};
@@ -18,10 +22,14 @@ use crate::knowledge::Feature;
 use crate::observe::login;
 use crate::plan::layout;
 use crate::plan::model::{Action, BackupAction, Kind, Plan, Step};
+use crate::runtime::database_is_missing;
+use crate::spec::model::Verify;
 use crate::units::{Bytes, ClusterId, MemberId, Version};
 
 /// A line of progress for each so many bytes.
 const TELL_EVERY: u64 = 1 << 20;
+/// For finding a follower to compare a backup with. After that, the backup's source is used.
+const FOLLOWER_DEADLINE: Duration = Duration::from_secs(2);
 
 /// The backup is kept under the id of the run that took it.
 pub async fn take(performer: &Performer<'_>, step: &Step) -> Result<EffectResult, ExecuteError> {
@@ -31,10 +39,13 @@ pub async fn take(performer: &Performer<'_>, step: &Step) -> Result<EffectResult
     let world = performer.world;
     let member = world.member(&action.member)?;
     let pin = pin(performer.plan, &action.tools, &member.arch)?;
+    if let Some(refused) = database_missing(world, action).await? {
+        return Ok(refused);
+    }
     let told = Mutex::new(u64::MAX);
     let progress = |progress: Progress| tell(performer, step, action, progress, &told);
     let host_etcdctl = layout::staged(&world.cluster.runtime, &action.tools, "etcdctl");
-    let taken = take_one(&Request {
+    let request = Request {
         cluster: &world.cluster.name,
         id: performer.run,
         dir: &world.cluster.backup.dir,
@@ -62,8 +73,9 @@ pub async fn take(performer: &Performer<'_>, step: &Step) -> Result<EffectResult
         },
         now: OffsetDateTime::now_utc(),
         progress: &progress,
-    })
-    .await?;
+    };
+    let follower = follower(world, action, request.source.cluster_id).await;
+    let taken = take_with_follower(&request, follower).await?;
     if let Some(problem) = &taken.prune_problem {
         performer.notice(format!("older backups could not be removed: {problem}"));
     }
@@ -81,6 +93,47 @@ pub async fn take(performer: &Performer<'_>, step: &Step) -> Result<EffectResult
         dir: taken.path.display().to_string(),
         id: manifest.id,
     }))
+}
+
+/// A Snapshot request can crash a member whose database file is no longer at its path. etcd opens the file again in a
+/// goroutine, which closes the transaction when that fails, while the handler still reads the size from that transaction: a
+/// nil pointer panic (`Snapshot` in `etcdserver/api/v3rpc/maintenance.go`; seen on 3.1.20, and 3.7.1 has the same order).
+async fn database_missing(world: &World, action: &BackupAction) -> Result<Option<EffectResult>, ExecuteError> {
+    let member = world.member(&action.member)?;
+    if action.v3.is_none() || !database_is_missing(&member.host, &member.site).await? {
+        return Ok(None);
+    }
+    let (name, data_dir) = (&action.member, &member.site.data_dir);
+    Ok(Some(EffectResult::Refused {
+        reason: format!(
+            "{name} is running, but its database file {data_dir}/member/snap/db is missing. No snapshot was requested, because \
+             that could crash the member"
+        ),
+        todo: vec![format!(
+            "keep {name} running. Unmount whatever is mounted over {data_dir}, or move the data back, then run the command again"
+        )],
+    }))
+}
+
+/// The first voting follower of the cluster to answer, other than the backup's source.
+async fn follower<'w>(world: &'w World, action: &BackupAction, cluster: ClusterId) -> Option<LiveMember<'w>> {
+    if action.v3.is_none() || action.verify == Verify::Hash {
+        return None;
+    }
+    let others = world.members.iter().filter(|(name, _)| **name != action.member);
+    let mut answers: FuturesUnordered<_> = others
+        .map(|(name, member)| async move {
+            let status = member.client.status().await.ok()?;
+            let follows = status.leader.is_some_and(|leader| leader != status.member_id);
+            (follows && status.cluster_id == cluster && !status.is_learner)
+                .then_some(LiveMember { name, client: &member.client })
+        })
+        .collect();
+    loop {
+        if let Some(follower) = tokio::time::timeout(FOLLOWER_DEADLINE, answers.next()).await.ok()?? {
+            return Some(follower);
+        }
+    }
 }
 
 /// The plan says whether keys of the v2 API are part of the backup, by what was there then. Asked for after it was taken: what was

@@ -12,6 +12,7 @@ mod answer;
 mod binary;
 mod copied;
 mod create;
+mod database_file;
 mod error;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) mod fuzzing;
@@ -35,6 +36,7 @@ pub use binary::{
 };
 pub use copied::CopyProgress;
 pub use create::{create, remove_created};
+pub(crate) use database_file::database_is_missing;
 pub use error::{Refusal, RuntimeError};
 pub use leftovers::{Leftover, LeftoverKind, Removed, leftovers, remove_leftovers};
 pub use log::{LOG_DEADLINE, LogCursor, LogLines, log_cursor, log_lines_since};

@@ -25,6 +25,7 @@ scripts! {
     PREFLIGHT = "preflight", ["lib-common.sh", "preflight.sh"];
     KEEP = "keep the old binary", ["lib-common.sh", "lib-keep.sh", "keep.sh"];
     NEWEST_SNAP = "look for the newest raft snapshot", ["lib-common.sh", "newest-snap.sh"];
+    FIND_DATABASE = "find the database file", ["lib-common.sh", "find-database.sh"];
     FIND_KEPT = "find a kept binary", ["lib-common.sh", "find-kept.sh"];
     PREPARE_SWAP = "prepare the swap", ["lib-common.sh", "lib-keep.sh", "prepare-swap.sh"];
     COMMIT_SWAP = "swap the binary", ["lib-common.sh", "commit-swap.sh"];

@@ -63,7 +63,8 @@ run_expect 0 quorate plan -var release=3.2.32
 source=$(grep -oE 'backup +from h[123]' <<<"$OUT" | head -n 1)
 on_host "${source##* }" mount -t tmpfs -o size=200M none /srv/data
 run_expect 1 quorate apply -auto-approve -var release=3.2.32
-assert_contains "$OUT$ERR" "it cannot read its database file"
+# etcd may panic if it is asked for a snapshot now.
+assert_contains "$OUT$ERR" "No snapshot was requested"
 for host in h1 h2 h3; do on_host "$host" mountpoint -q /srv/data || on_host "$host" mount -t tmpfs -o size=200M none /srv/data; done
 on_host "${source##* }" umount /srv/data
 run_expect 1 quorate apply -auto-approve -var release=3.2.32

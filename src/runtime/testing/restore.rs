@@ -224,3 +224,14 @@ async fn a_wal_directory_that_is_not_there_gets_the_owner_of_the_data() {
     let owner = |path: &str| fs::metadata(path).unwrap().uid();
     assert_eq!(owner(&format!("{wal}.quorate-in-{ID}/0.wal")), owner(&wanted.site.data_dir));
 }
+
+#[tokio::test]
+async fn a_database_file_is_missing_until_it_is_at_its_path() {
+    let bench = Bench::new().await;
+    let site = Site { data_dir: bench.path("its data").to_str().unwrap().to_owned(), ..bench.stand_in("true") };
+    assert!(database_is_missing(&bench.host, &site).await.unwrap());
+    fs::create_dir_all(bench.path("its data/member/snap")).unwrap();
+    assert!(database_is_missing(&bench.host, &site).await.unwrap());
+    fs::write(bench.path("its data/member/snap/db"), "").unwrap();
+    assert!(!database_is_missing(&bench.host, &site).await.unwrap());
+}

@@ -1,0 +1,93 @@
+//! Comparisons while the live cluster compacts, and with a follower.
+
+use super::super::*;
+use super::{Api, Scene, write};
+use crate::etcd::testing::{RealMember, release};
+use crate::etcd::{Comparison, KeyMismatch, SnapshotDb, compare_copy, compare_members};
+
+/// Overwrites one key and compacts to the result, so that no earlier revision can be read.
+async fn compact_all(client: &Client) {
+    let revision = client.put(b"key-0", b"changed").await.unwrap();
+    client.compact(revision).await.unwrap();
+}
+
+async fn survives_constant_compaction(live: &str, compare: V3Compare) {
+    let Some(live) = release(live) else { return };
+    let scene = Scene::new(&live, &live, &[]).await;
+    for number in 0..100 {
+        write(&scene.client, Api::V3, "key", number).await;
+    }
+    let client = scene.client.clone();
+    let compactor = tokio::spawn(async move {
+        loop {
+            compact_all(&client).await;
+        }
+    });
+    let taken = scene.take("b1", |request| request.v3 = Some(V3Part { not_older_than: None, compare })).await;
+    compactor.abort();
+    let v3 = taken.unwrap().manifest.v3.unwrap();
+    assert!(v3.revision > Revision(100) && v3.keys.is_none_or(|keys| keys.keys == 100));
+}
+
+#[tokio::test]
+async fn a_backup_of_3_1_survives_constant_compaction() {
+    survives_constant_compaction("3.1.20", V3Compare::Digest).await;
+}
+
+#[tokio::test]
+async fn a_backup_of_3_6_survives_constant_compaction() {
+    survives_constant_compaction("3.6.14", V3Compare::HashKv).await;
+}
+
+#[tokio::test]
+async fn differences_are_found_after_the_revision_was_compacted() {
+    let Some(etcd) = release("3.1.20") else { return };
+    let members = [RealMember::start(&etcd, &[]).await, RealMember::start(&etcd, &[]).await];
+    let [copy, live] = [members[0].client(), members[1].client()];
+    for number in 0..40 {
+        write(&copy, Api::V3, "key", number).await;
+        write(&live, Api::V3, "key", number).await;
+    }
+    let Comparison::Equal(digest) = compare_members(&live, &[&copy]).await.unwrap() else { panic!("they are equal") };
+    assert_eq!(digest.digest, live.digest_at(None).await.unwrap().digest);
+
+    let same = copy.linearizable_read().await.unwrap();
+    let differing = copy.put(b"only in the copy", b"").await.unwrap();
+    live.put(b"only live", b"").await.unwrap();
+    let Comparison::Differs(page) = compare_members(&live, &[&live, &copy]).await.unwrap() else { panic!("equal") };
+    assert_eq!((page.member, page.key.as_str()), (1, "\"only in the copy\""));
+
+    live.delete(b"key-1").await.unwrap();
+    compact_all(&live).await;
+    let Comparison::Equal(coverage) = compare_copy(&copy, &live, same).await.unwrap() else { panic!("they differ") };
+    assert_eq!((coverage.equal, coverage.changed_since), (38, 2));
+    let lacking = KeyMismatch { key: "\"only live\"".to_owned(), copy: None, live: Some(differing) };
+    assert_eq!(compare_copy(&copy, &live, differing).await.unwrap(), Comparison::Differs(lacking));
+}
+
+#[tokio::test]
+async fn a_follower_with_other_data_is_recorded_and_does_not_cost_the_backup() {
+    let Some(etcd) = release("3.2.32") else { return };
+    let (scene, other) = (Scene::new(&etcd, &etcd, &[]).await, RealMember::start(&etcd, &[]).await);
+    let (name, client) = ("m2".parse().unwrap(), other.client());
+    write(&scene.client, Api::V3, "key", 1).await;
+    write(&client, Api::V3, "key", 2).await;
+    let follower = LiveMember { name: &name, client: &client };
+    let taken = scene.take_with_follower("b1", Some(follower), |_| {}).await.unwrap();
+    let checks: Vec<_> = taken.manifest.checks.iter().map(ToString::to_string).collect();
+    assert!(checks[2].starts_with("comparison with follower m2: failed, so m1 was used"), "{checks:?}");
+    assert!(checks[3].ends_with("as on the live cluster"), "{checks:?}");
+}
+
+#[tokio::test]
+async fn the_revision_of_a_snapshot_counts_compacted_deletions() {
+    let Some(etcd) = release("3.1.20") else { return };
+    let scene = Scene::new(&etcd, &etcd, &[]).await;
+    let last_record = scene.client.put(b"kept", b"").await.unwrap();
+    scene.client.put(b"gone", b"").await.unwrap();
+    let current = scene.client.delete(b"gone").await.unwrap();
+    scene.client.compact(current).await.unwrap();
+    let taken = scene.take("b1", |_| {}).await.unwrap();
+    let revisions = SnapshotDb::read(&taken.path.join("snapshot.db"), SnapshotDb::revisions).await.unwrap();
+    assert_eq!((revisions.current, revisions.last_record), (current, last_record));
+}

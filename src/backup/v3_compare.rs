@@ -1,0 +1,125 @@
+//! Compares the test restore of a snapshot with the live cluster.
+//!
+//! The live side is read as soon as the snapshot is on disk, while the copy is still being restored, because a compaction
+//! can make the snapshot's revision unreadable at any time. If that happens anyway, the keys are compared one by one.
+
+use super::manifest::Check;
+use super::{BackupError, V3Compare};
+use crate::etcd::{Client, Comparison, EtcdError, KeyDigest, KeyMismatch, compare_copy};
+use crate::observe::inventory::HashKv;
+use crate::units::{MemberName, Revision};
+
+/// A live member that a copy is compared with.
+#[derive(Clone, Copy)]
+pub(crate) struct LiveMember<'a> {
+    pub name: &'a MemberName,
+    pub client: &'a Client,
+}
+
+/// A live member's key space at the snapshot's revision.
+pub(super) enum LiveSummary {
+    Hash(HashKv),
+    Digest(KeyDigest),
+    /// The revision was compacted before it could be read.
+    Compacted,
+}
+
+/// A comparison that passed.
+pub(super) struct Verified {
+    pub check: Check,
+    /// Of the copy, if all its keys were read.
+    pub keys: Option<KeyDigest>,
+}
+
+impl LiveMember<'_> {
+    pub(super) async fn summarize(&self, method: V3Compare, at: Revision) -> Result<LiveSummary, BackupError> {
+        // After this barrier a follower has applied the snapshot's revision.
+        self.client.linearizable_read().await?;
+        if method == V3Compare::HashKv {
+            match self.client.hash_kv(at).await {
+                Err(error) if has_no_hash(&error) => {}
+                hash => return Ok(LiveSummary::Hash(hash?)),
+            }
+        }
+        match self.client.digest_at(Some(at)).await {
+            Err(EtcdError::Compacted { .. }) => Ok(LiveSummary::Compacted),
+            digest => Ok(LiveSummary::Digest(digest?)),
+        }
+    }
+
+    /// Compares `copy` with this member, whose summary at the same revision is `live`.
+    pub(super) async fn compare(
+        &self,
+        live: LiveSummary,
+        copy: &Client,
+        at: Revision,
+    ) -> Result<Verified, BackupError> {
+        if let LiveSummary::Hash(live) = live
+            && hashes_match(live, copy, at).await?
+        {
+            let check = Check {
+                what: format!("trial restore, HashKV at revision {at}"),
+                result: format!("{:08x} as on the live cluster", live.hash),
+            };
+            return Ok(Verified { check, keys: None });
+        }
+        let restored = copy.digest_at(Some(at)).await.map_err(BackupError::of_copy)?;
+        let summary = |digest: &KeyDigest| format!("{} keys, digest {}", digest.keys, digest.digest.short());
+        let changed_since = match live {
+            LiveSummary::Digest(live) if live == restored => 0,
+            LiveSummary::Digest(live) => {
+                let at_revision = |digest| format!("{} at revision {at}", summary(digest));
+                return Err(BackupError::Differs {
+                    what: "keys",
+                    restored: at_revision(&restored),
+                    live: at_revision(&live),
+                });
+            }
+            LiveSummary::Hash(_) | LiveSummary::Compacted => match compare_copy(copy, self.client, at).await? {
+                Comparison::Equal(coverage) => coverage.changed_since,
+                Comparison::Differs(mismatch) => return Err(key_differs(&mismatch)),
+            },
+        };
+        let except = match changed_since {
+            0 => String::new(),
+            keys => format!(", except {keys} that clients changed or deleted since (the revision was compacted)"),
+        };
+        let check = Check {
+            what: format!("trial restore, all keys at revision {at}"),
+            result: format!("{} as on the live cluster{except}", summary(&restored)),
+        };
+        Ok(Verified { check, keys: Some(restored) })
+    }
+}
+
+/// Up to 3.4 there is no hash at the very revision that was compacted to, though its keys can be read.
+fn has_no_hash(error: &EtcdError) -> bool {
+    error.is_unsupported() || matches!(error, EtcdError::Compacted { .. })
+}
+
+/// False if the hashes cannot be compared, and an error if they differ.
+async fn hashes_match(live: HashKv, copy: &Client, at: Revision) -> Result<bool, BackupError> {
+    let restored = match copy.hash_kv(at).await {
+        Err(error) if has_no_hash(&error) => return Ok(false),
+        hash => hash.map_err(BackupError::of_copy)?,
+    };
+    if live.compact_revision != restored.compact_revision {
+        return Ok(false);
+    }
+    if live.hash != restored.hash {
+        return Err(BackupError::Differs {
+            what: "HashKV",
+            restored: format!("{:08x} at revision {at}", restored.hash),
+            live: format!("{:08x}", live.hash),
+        });
+    }
+    Ok(true)
+}
+
+fn key_differs(mismatch: &KeyMismatch) -> BackupError {
+    let state = |modified: Option<Revision>| match modified {
+        Some(revision) => format!("has {} as written at revision {revision}", mismatch.key),
+        None => format!("lacks {}", mismatch.key),
+    };
+    BackupError::Differs { what: "keys", restored: state(mismatch.copy), live: state(mismatch.live) }
+}

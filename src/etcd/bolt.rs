@@ -1,0 +1,200 @@
+//! A read-only view of the bbolt database in a snapshot file. It walks top-level buckets, and nothing else.
+//!
+//! The layout is that of bbolt's `internal/common/{page,meta,bucket}.go`, format version 2, in this machine's byte order.
+//! The file is untrusted: every offset is checked, and a walk reads no more pages than the file has.
+
+use std::fs::File;
+use std::ops::ControlFlow;
+use std::os::unix::fs::FileExt as _;
+
+const MAGIC: u32 = 0xED0C_DAED;
+const FORMAT: u32 = 2;
+/// A page starts with its id (8 bytes), flags (2), number of elements (2) and number of overflow pages (4).
+const PAGE_HEADER: usize = 16;
+const ELEMENT: usize = 16;
+/// A bucket's value starts with its root page (8 bytes) and sequence (8). With root page 0, its only page follows inline.
+const BUCKET_HEADER: usize = 16;
+const BRANCH_PAGE: u16 = 1;
+const LEAF_PAGE: u16 = 2;
+
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum BoltError {
+    #[error(transparent)]
+    Io(#[from] std::io::Error),
+    #[error("it is not a bbolt database of format version {FORMAT} in this machine's byte order")]
+    UnknownFormat,
+    #[error("its bbolt pages are corrupt")]
+    Corrupt,
+    #[error("its bbolt database has no etcd key space")]
+    NotEtcd,
+}
+
+pub(super) struct Bolt {
+    file: File,
+    page_size: u64,
+    pages: u64,
+    root: u64,
+}
+
+/// The root page of a bucket.
+pub(super) struct Bucket(Vec<u8>);
+
+impl Bolt {
+    /// A snapshot's two meta pages describe the same transaction, so only the first is read.
+    pub(super) fn open(file: File) -> Result<Self, BoltError> {
+        let mut meta = [0; PAGE_HEADER + 24];
+        file.read_exact_at(&mut meta, 0)?;
+        let word = |index: usize| field(&meta, PAGE_HEADER + 4 * index).map(u32::from_ne_bytes);
+        let page_size = u64::from(word(2)?);
+        if word(0)? != MAGIC || word(1)? != FORMAT || page_size < 512 {
+            return Err(BoltError::UnknownFormat);
+        }
+        let root = u64::from_ne_bytes(field(&meta, PAGE_HEADER + 16)?);
+        Ok(Self { pages: file.metadata()?.len() / page_size, file, page_size, root })
+    }
+
+    pub(super) fn bucket(&self, name: &str) -> Result<Option<Bucket>, BoltError> {
+        let Some(value) = self.get(&Bucket(self.page(self.root)?), name)? else { return Ok(None) };
+        Ok(Some(Bucket(match u64::from_ne_bytes(field(&value, 0)?) {
+            0 => value.get(BUCKET_HEADER..).ok_or(BoltError::Corrupt)?.to_vec(),
+            root => self.page(root)?,
+        })))
+    }
+
+    /// Looks a key up by scanning, which suits small buckets only.
+    pub(super) fn get(&self, bucket: &Bucket, key: &str) -> Result<Option<Vec<u8>>, BoltError> {
+        self.scan_backwards(bucket, |found, value| match found == key.as_bytes() {
+            true => ControlFlow::Break(value.to_vec()),
+            false => ControlFlow::Continue(()),
+        })
+    }
+
+    /// Visits keys and values from the last to the first, until `visit` breaks.
+    pub(super) fn scan_backwards<T>(
+        &self,
+        bucket: &Bucket,
+        mut visit: impl FnMut(&[u8], &[u8]) -> ControlFlow<T>,
+    ) -> Result<Option<T>, BoltError> {
+        let (mut page, mut pending, mut pages_read) = (bucket.0.clone(), Vec::new(), 0);
+        loop {
+            let count = usize::from(u16::from_ne_bytes(field(&page, 10)?));
+            let elements = (0..count).map(|index| PAGE_HEADER + index * ELEMENT);
+            match u16::from_ne_bytes(field(&page, 8)?) {
+                BRANCH_PAGE => {
+                    for element in elements {
+                        pending.push(u64::from_ne_bytes(field(&page, element + 8)?));
+                    }
+                }
+                LEAF_PAGE => {
+                    for element in elements.rev() {
+                        let (key, value) = leaf_element(&page, element)?;
+                        if let ControlFlow::Break(found) = visit(key, value) {
+                            return Ok(Some(found));
+                        }
+                    }
+                }
+                _ => return Err(BoltError::Corrupt),
+            }
+            let Some(id) = pending.pop() else { return Ok(None) };
+            page = self.page(id)?;
+            pages_read += page.len() as u64 / self.page_size;
+            if pages_read > self.pages {
+                return Err(BoltError::Corrupt);
+            }
+        }
+    }
+
+    /// A page with its overflow pages.
+    fn page(&self, id: u64) -> Result<Vec<u8>, BoltError> {
+        if id >= self.pages {
+            return Err(BoltError::Corrupt);
+        }
+        let mut header = [0; PAGE_HEADER];
+        self.file.read_exact_at(&mut header, id * self.page_size)?;
+        let span = u64::from(u32::from_ne_bytes(field(&header, 12)?)) + 1;
+        if id + span > self.pages {
+            return Err(BoltError::Corrupt);
+        }
+        let mut page = vec![0; usize::try_from(span * self.page_size).map_err(|_| BoltError::Corrupt)?];
+        self.file.read_exact_at(&mut page, id * self.page_size)?;
+        Ok(page)
+    }
+}
+
+/// A leaf element holds flags, the offset of its key from the element, and the sizes of key and value (4 bytes each).
+fn leaf_element(page: &[u8], element: usize) -> Result<(&[u8], &[u8]), BoltError> {
+    let word = |index: usize| field(page, element + 4 * index).map(|bytes| u32::from_ne_bytes(bytes) as usize);
+    let data = page.get(element.saturating_add(word(1)?)..).ok_or(BoltError::Corrupt)?;
+    let (key, rest) = data.split_at_checked(word(2)?).ok_or(BoltError::Corrupt)?;
+    Ok((key, rest.get(..word(3)?).ok_or(BoltError::Corrupt)?))
+}
+
+pub(super) fn field<const N: usize>(bytes: &[u8], at: usize) -> Result<[u8; N], BoltError> {
+    bytes.get(at..).and_then(<[u8]>::first_chunk).copied().ok_or(BoltError::Corrupt)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Write as _;
+
+    use proptest::prelude::*;
+
+    use super::*;
+
+    const PAGE: usize = 512;
+
+    fn page(flags: u16, elements: &[[u32; 4]], data: &[u8]) -> Vec<u8> {
+        let count = u16::try_from(elements.len()).unwrap();
+        let mut page = [&[0; 8][..], &flags.to_ne_bytes(), &count.to_ne_bytes(), &[0; 4]].concat();
+        page.extend(elements.iter().flatten().flat_map(|word| word.to_ne_bytes()));
+        page.extend(data);
+        page.resize(PAGE, 0);
+        page
+    }
+
+    /// Bucket `key` is a branch (page 2) over `children`. Pages 3 and 4 are leaves.
+    fn database(children: [u32; 2]) -> Vec<u8> {
+        [
+            page(4, &[[MAGIC, FORMAT, PAGE as u32, 0], [1, 0, 0, 0]], b""),
+            page(LEAF_PAGE, &[[1, 16, 3, 16]], b"key\x02"),
+            page(BRANCH_PAGE, &children.map(|child| [0, 0, child, 0]), b""),
+            page(LEAF_PAGE, &[[0, 32, 1, 1], [0, 18, 1, 1]], b"a1b2"),
+            page(LEAF_PAGE, &[[0, 16, 1, 1]], b"c3"),
+        ]
+        .concat()
+    }
+
+    fn entries(bytes: &[u8]) -> Result<Vec<u8>, BoltError> {
+        let mut file = tempfile::tempfile().unwrap();
+        file.write_all(bytes).unwrap();
+        let bolt = Bolt::open(file)?;
+        let mut entries = Vec::new();
+        bolt.scan_backwards(&bolt.bucket("key")?.ok_or(BoltError::NotEtcd)?, |key, value| {
+            entries.extend([key, value].concat());
+            ControlFlow::<()>::Continue(())
+        })?;
+        Ok(entries)
+    }
+
+    #[test]
+    fn a_bucket_is_scanned_from_its_last_key() {
+        assert_eq!(entries(&database([3, 4])).unwrap(), b"c3b2a1");
+    }
+
+    #[test]
+    fn cycles_and_pages_outside_the_file_are_corruption() {
+        assert!(matches!(entries(&database([3, 2])), Err(BoltError::Corrupt)));
+        assert!(matches!(entries(&database([3, 5])), Err(BoltError::Corrupt)));
+    }
+
+    proptest! {
+        #[test]
+        fn damage_never_panics(damage in prop::collection::vec((0usize..5, 0usize..52, any::<u8>()), 1..6)) {
+            let mut bytes = database([3, 4]);
+            for (page, offset, byte) in damage {
+                bytes[page * PAGE + offset] = byte;
+            }
+            drop(entries(&bytes));
+        }
+    }
+}

@@ -1,0 +1,83 @@
+//! What the database in a snapshot file says about itself, read without starting etcd.
+//!
+//! Bucket and key names are those of etcd's `server/storage/schema`, unchanged since 3.0.
+
+use std::fs::File;
+use std::ops::ControlFlow;
+use std::path::Path;
+
+use prost::Message as _;
+
+use super::bolt::{Bolt, BoltError, Bucket, field};
+use super::grpc::pb;
+use crate::units::{Minor, Revision};
+
+/// The revisions that a snapshot ends at.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct SnapshotRevisions {
+    /// The revision of the cluster when the snapshot was taken.
+    pub current: Revision,
+    /// The newest revision with a record. It is lower than `current` when the last writes were deletions, and compacted.
+    pub last_record: Revision,
+}
+
+pub(crate) struct SnapshotDb {
+    bolt: Bolt,
+    keys: Bucket,
+}
+
+impl SnapshotDb {
+    /// Opens the file and runs `read` off the async threads.
+    pub(crate) async fn read<T: Send + 'static>(
+        path: &Path,
+        read: impl FnOnce(&Self) -> Result<T, BoltError> + Send + 'static,
+    ) -> Result<T, BoltError> {
+        let path = path.to_owned();
+        let task = tokio::task::spawn_blocking(move || {
+            let bolt = Bolt::open(File::open(path)?)?;
+            let keys = bolt.bucket("key")?.ok_or(BoltError::NotEtcd)?;
+            read(&Self { bolt, keys })
+        });
+        task.await.map_err(std::io::Error::other)?
+    }
+
+    pub(crate) fn revisions(&self) -> Result<SnapshotRevisions, BoltError> {
+        // Records are keyed by revision, which starts with the main revision in big-endian order.
+        let main = |bytes: &[u8]| field(bytes, 0).map(|bytes| Revision(u64::from_be_bytes(bytes)));
+        let last = self.bolt.scan_backwards(&self.keys, |key, _| ControlFlow::Break(main(key)))?;
+        let last_record = last.transpose()?.unwrap_or(Revision(0));
+        // An empty store is at revision 1.
+        let mut current = last_record.max(Revision(1));
+        for name in ["finishedCompactRev", "scheduledCompactRev"] {
+            if let Some(compacted) = self.value("meta", name)? {
+                current = current.max(main(&compacted)?);
+            }
+        }
+        Ok(SnapshotRevisions { current, last_record })
+    }
+
+    /// The minor version of the data: the cluster version, or the storage version (3.6+) if that is newer.
+    pub(crate) fn minor(&self) -> Result<Option<Minor>, BoltError> {
+        let recorded = [self.value("cluster", "clusterVersion")?, self.value("meta", "storageVersion")?];
+        Ok(recorded.into_iter().flatten().filter_map(|text| String::from_utf8(text).ok()?.parse().ok()).max())
+    }
+
+    /// Whether a record looks as if kube-apiserver wrote it: under its default prefix, in its protobuf envelope, or its
+    /// compactor's key.
+    pub(crate) fn has_kubernetes_keys(&self) -> Result<bool, BoltError> {
+        let is_kubernetes = |kv: pb::KeyValue| {
+            kv.key.starts_with(b"/registry/") || kv.value.starts_with(b"k8s\0") || kv.key == b"compact_rev_key"
+        };
+        let found = self.bolt.scan_backwards(&self.keys, |_, record| {
+            match pb::KeyValue::decode(record).is_ok_and(is_kubernetes) {
+                true => ControlFlow::Break(()),
+                false => ControlFlow::Continue(()),
+            }
+        })?;
+        Ok(found.is_some())
+    }
+
+    fn value(&self, bucket: &str, key: &str) -> Result<Option<Vec<u8>>, BoltError> {
+        self.bolt.bucket(bucket)?.map_or(Ok(None), |bucket| self.bolt.get(&bucket, key))
+    }
+}

@@ -1,0 +1,18 @@
+//! Checks that a running member's database file is still at its path.
+
+use std::time::Duration;
+
+use super::answer::ask;
+use super::error::RuntimeError;
+use super::scripts;
+use super::site::Site;
+use crate::host::Host;
+
+/// For finding a member's database file.
+const FIND_DEADLINE: Duration = Duration::from_secs(60);
+
+/// Whether `member/snap/db` is known to be gone, for example because a disk was mounted over the data directory.
+pub(crate) async fn database_is_missing(host: &Host, site: &Site) -> Result<bool, RuntimeError> {
+    let answer = ask(host, scripts::FIND_DATABASE, &[&site.data_dir], FIND_DEADLINE).await?;
+    Ok(answer.get("missing").is_some())
+}
