@@ -206,7 +206,7 @@ feature "etcdutl" {
 feature "bump-revision" {
   in      = "3.4.27..3.4, 3.5.10+"
   what    = "snapshot restore takes --bump-revision and --mark-compacted: revisions do not go back, and watchers notice."
-  sources = ["changelog 3.4", "changelog 3.5"]
+  sources = ["changelog 3.4", "changelog 3.5", "code v3.5.33:etcdutl/snapshot/v3_snapshot.go"]
 }
 
 feature "members-by-database" {

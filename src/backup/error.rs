@@ -60,9 +60,13 @@ pub enum BackupError {
     )]
     AuthInTrial { said: String },
     #[error(
-        "there is no backup {which} in {dir}; there is: {there}\n  do: name one of these, or the path of a backup's folder"
+        "there is no backup {which} in {dir}; there is: {there}\n  do: name one of these, or the path of a backup's folder or of a snapshot file"
     )]
     NoSuch { which: String, dir: PathBuf, there: String },
+    #[error(
+        "{path}: {reason}\n  do: pass the id of a backup, the path of a backup's folder, or the path of a snapshot file"
+    )]
+    NoPath { path: PathBuf, reason: String },
     #[error("a cluster could not be made of the v2 backup: {member} under etcd {version}: {reason}\n{log}")]
     Assembly { member: MemberName, version: Version, reason: String, log: String },
     #[error("{attempts} attempts, and each time the cluster {meanwhile}\n  do: try again when it is quieter")]

@@ -1,5 +1,5 @@
-//! Backup: takes one backup of one cluster, proves that it is good, keeps it, and prunes older ones; opens a kept one
-//! for a restore, and finds out what it holds.
+//! Backup: takes one backup of one cluster, proves that it is good, keeps it, and prunes older ones; opens a kept one,
+//! or a plain snapshot file, for a restore, and finds out what it holds.
 //!
 //! In comes a [`Request`]: an open host and an etcd client of the member to take it from, what to take, and where the
 //! tools are. Out comes a folder `DIR/ID` on the controller with `snapshot.db` and/or `v2.tar.gz` and a
@@ -28,6 +28,7 @@ mod pack;
 pub mod packed_set;
 mod relay;
 mod removed;
+mod snapshot_file;
 mod take;
 mod trial;
 mod unfinished;
@@ -53,6 +54,7 @@ pub use manifest::{
     Broken, Check, Kept, Listing, Manifest, Pruning, V2Content, V3Content, decide_pruning, find, has_manifest, list,
     prune, verify_stored,
 };
+pub(crate) use open::open_path;
 pub use open::{BackupFile, Opened, open};
 pub use pack::Packed;
 pub use relay::relay_if_asked;

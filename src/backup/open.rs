@@ -1,9 +1,9 @@
-//! Opens a kept backup for a restore: found by its id or its folder, its files compared with its manifest.
+//! Opens a backup for a restore: a kept one, by its id or its folder, or a plain snapshot file.
 
 use std::path::{Path, PathBuf};
 
 use super::manifest::{self, Kept, Manifest, SNAPSHOT, V2_ARCHIVE};
-use super::{BackupError, verify_stored};
+use super::{BackupError, snapshot_file, verify_stored};
 use crate::units::{Bytes, Sha256};
 
 /// A backup whose files are what its manifest says.
@@ -22,9 +22,38 @@ pub struct BackupFile {
     pub sha256: Sha256,
 }
 
-/// `which` is an id in `dir`, or the path of a backup's folder.
+impl Opened {
+    /// Whether this is a plain snapshot file. Its manifest was derived from the file, and names no cluster or member.
+    pub(crate) fn is_snapshot_file(&self) -> bool {
+        self.snapshot.as_ref().is_some_and(|snapshot| snapshot.path == self.kept.path)
+    }
+}
+
+/// `which` is an id in `dir`, or the path of a backup's folder or of a snapshot file.
 pub async fn open(dir: &Path, which: &str) -> Result<Opened, BackupError> {
-    let kept = locate(dir, which)?;
+    let path = Path::new(which);
+    if which.contains('/') || (path.exists() && !dir.join(which).is_dir()) {
+        return open_path(path).await;
+    }
+    open_kept(locate(dir, which)?).await
+}
+
+/// Opens a backup's folder or a snapshot file.
+pub(crate) async fn open_path(path: &Path) -> Result<Opened, BackupError> {
+    let path = std::path::absolute(path).map_err(|error| BackupError::file(path, &error))?;
+    let metadata =
+        path.metadata().map_err(|error| BackupError::NoPath { path: path.clone(), reason: error.to_string() })?;
+    if metadata.is_file() {
+        return snapshot_file::open(&path).await;
+    }
+    if !metadata.is_dir() {
+        return Err(BackupError::not_a_snapshot(path, &"it is not a regular file"));
+    }
+    let manifest = Manifest::read(&path)?;
+    open_kept(Kept { path, manifest }).await
+}
+
+async fn open_kept(kept: Kept) -> Result<Opened, BackupError> {
     verify_stored(&kept).await?;
     let file = async |name: &str, is_there: bool| {
         if !is_there {
@@ -44,12 +73,6 @@ pub async fn open(dir: &Path, which: &str) -> Result<Opened, BackupError> {
 }
 
 fn locate(dir: &Path, which: &str) -> Result<Kept, BackupError> {
-    let path = Path::new(which);
-    if which.contains('/') || (path.is_dir() && !dir.join(which).is_dir()) {
-        let path = std::path::absolute(path).map_err(|error| BackupError::file(path, &error))?;
-        let manifest = Manifest::read(&path)?;
-        return Ok(Kept { path, manifest });
-    }
     let listing = manifest::list(dir)?;
     let ids: Vec<String> = listing.complete.iter().map(|kept| kept.manifest.id.clone()).collect();
     listing.find(which)?.ok_or_else(|| BackupError::NoSuch {

@@ -96,7 +96,7 @@ pub(crate) async fn take_with_follower(
     Ok(Taken { path, manifest, pruned, prune_problem })
 }
 
-fn rfc3339(now: OffsetDateTime) -> String {
+pub(super) fn rfc3339(now: OffsetDateTime) -> String {
     // Whole seconds, so that the texts sort as the times do. Fails only for years that RFC 3339 cannot say.
     let now = now.to_offset(UtcOffset::UTC).replace_nanosecond(0).unwrap_or(now);
     now.format(&Rfc3339).unwrap_or_default()

@@ -12,6 +12,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use tokio::task::JoinHandle;
 
 use super::*;
+use crate::etcd::SnapshotDb;
 use crate::etcd::snapshot::SnapshotFileError;
 use crate::etcd::testing::{RealMember, release};
 use crate::spec::model::{Become, Connection};
@@ -400,5 +401,29 @@ fn listens_on(version: &Version) -> TrialListens {
         TrialListens::UnixSocket
     } else {
         TrialListens::Loopback
+    }
+}
+
+#[tokio::test]
+async fn a_snapshot_file_gives_its_version_its_revision_and_its_kind_of_keys() {
+    for version in ["3.0.17", "3.3.27", "3.6.14"] {
+        let Some(etcd) = release(version) else { return };
+        let scene = Scene::new(&etcd, &etcd, &[]).await;
+        let decided = || async { scene.client.version().await.unwrap().cluster.ok_or("no cluster version") };
+        crate::etcd::testing::eventually("the cluster version", Duration::from_secs(30), || async {
+            decided().await?.minor().eq(&scene.tools.minor()).then_some(()).ok_or("an older cluster version")
+        })
+        .await;
+        for (key, kubernetes) in [("/app/registry/a", false), ("/registry/pods/default/web", true)] {
+            // Larger than a page, so that the record has overflow pages.
+            let revision = scene.client.put(key.as_bytes(), &[b'x'; 20_000]).await.unwrap();
+            let path = scene.root.path().join("etcd.db");
+            scene.client.snapshot(&mut tokio::fs::File::create(&path).await.unwrap(), &|_, _| {}).await.unwrap();
+            let opened = open_path(&path).await.unwrap();
+            assert!(opened.is_snapshot_file());
+            assert_eq!(opened.kept.manifest.server_version.minor(), scene.tools.minor());
+            assert_eq!(opened.kept.manifest.v3.unwrap().revision, revision);
+            assert_eq!(SnapshotDb::read(&path, SnapshotDb::has_kubernetes_keys).await.unwrap(), kubernetes);
+        }
     }
 }

@@ -278,11 +278,17 @@ pub struct ImportArgs {
     pub json: Json,
 }
 
+/// Far below etcd's 63 bits, and exact in every JSON reader.
+const MAX_REVISION_BUMP: u64 = 1_000_000_000_000_000;
+
 #[derive(Debug, Args)]
 pub struct RestoreArgs {
-    /// The id of a backup, or the path of its folder.
+    /// The id of a backup, the path of its folder, or a file from `etcdctl snapshot save`.
     #[arg(value_name = "BACKUP")]
     pub backup: String,
+    /// Raise the revision by N and mark earlier revisions compacted, so that watchers reload. Recommended for Kubernetes.
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=MAX_REVISION_BUMP))]
+    pub bump_revision: Option<u64>,
     /// Begin again from the start, whatever an earlier restore or rollback left. Its data is moved aside as well.
     #[arg(long)]
     pub anew: bool,
@@ -396,7 +402,7 @@ pub struct RecordsArgs {
 
 #[derive(Debug, Args)]
 pub struct BackupVerifyArgs {
-    /// The id of a backup, or `all`.
+    /// The id of a backup, `all`, the path of a backup's folder, or a file from `etcdctl snapshot save`.
     #[arg(value_name = "ID")]
     pub id: String,
     #[command(flatten)]

@@ -1,5 +1,6 @@
 //! `quorate backup`: takes one now and verifies it; or lists, verifies and prunes those that are kept.
 
+use std::path::Path;
 use std::sync::Mutex;
 
 use super::args::{BackupPruneArgs, BackupVerifyArgs};
@@ -8,7 +9,7 @@ use super::exit::Exit;
 use super::failure::Failure;
 use super::session::{self, Signals, failure_of};
 use super::{again, report};
-use crate::backup::{Kept, verify_stored};
+use crate::backup::{Kept, open_path, verify_stored};
 use crate::execute::event::Event;
 use crate::execute::journal::Ending;
 use crate::session::{BrokenBackup, CommandRule};
@@ -81,6 +82,26 @@ pub fn list(context: &Context) -> Result<Exit, Failure> {
 }
 
 pub fn verify(args: &BackupVerifyArgs, context: &Context) -> Result<Exit, Failure> {
+    let is_path = args.id != ALL && (args.id.contains('/') || Path::new(&args.id).is_file());
+    let verified = if is_path { vec![verify_path(&args.id)?] } else { verify_kept(args, context)? };
+    let screen = &context.screen;
+    screen.out.write(&match screen.format {
+        Format::Json => json_line(&verified_json(&verified)),
+        Format::Human => verified_text(&verified, screen.style()),
+    });
+    Ok(if verified.iter().all(|one| one.problem.is_none()) { Exit::Success } else { Exit::Error })
+}
+
+/// A snapshot file or a backup's folder. This needs no spec.
+fn verify_path(path: &str) -> Result<Verified, Failure> {
+    let (size, problem) = match super::runtime()?.block_on(open_path(Path::new(path))) {
+        Ok(opened) => (opened.kept.manifest.size(), None),
+        Err(error) => (crate::units::Bytes(0), Some(error.to_string())),
+    };
+    Ok(Verified { id: path.to_owned(), size, problem })
+}
+
+fn verify_kept(args: &BackupVerifyArgs, context: &Context) -> Result<Vec<Verified>, Failure> {
     let mut chosen = Vec::new();
     let mut broken = Vec::new();
     for of_cluster in session::open_records(context)?.backups().map_err(failure_of)? {
@@ -94,7 +115,7 @@ pub fn verify(args: &BackupVerifyArgs, context: &Context) -> Result<Exit, Failur
         return Err(Failure::Ruled {
             rule: CommandRule::IdKnown,
             message: format!("there is no backup {:?}", args.id),
-            todo: vec!["see which there are: `quorate backup list`".to_owned()],
+            todo: vec!["see which there are: `quorate backup list`; or pass the path of a snapshot file".to_owned()],
         });
     }
     let mut verified = super::runtime()?.block_on(async {
@@ -108,12 +129,7 @@ pub fn verify(args: &BackupVerifyArgs, context: &Context) -> Result<Exit, Failur
     // What cannot even be told of is as bad.
     let as_bad = |one: BrokenBackup| Verified { id: one.id, size: crate::units::Bytes(0), problem: Some(one.why) };
     verified.extend(broken.into_iter().map(as_bad));
-    let screen = &context.screen;
-    screen.out.write(&match screen.format {
-        Format::Json => json_line(&verified_json(&verified)),
-        Format::Human => verified_text(&verified, screen.style()),
-    });
-    Ok(if verified.iter().all(|one| one.problem.is_none()) { Exit::Success } else { Exit::Error })
+    Ok(verified)
 }
 
 pub fn prune(args: &BackupPruneArgs, context: &Context) -> Result<Exit, Failure> {

@@ -118,6 +118,7 @@ const EXAMPLES: &[(&str, &[Example])] = &[
         &[
             example("quorate backup verify all", "read all again, and compare"),
             example("quorate backup verify 20260131T101500Z-1f0a -json", "one of them, for a script"),
+            example("quorate backup verify /var/backups/etcd.db", "a file from `etcdctl snapshot save`"),
         ],
     ),
     (
@@ -132,6 +133,7 @@ const EXAMPLES: &[(&str, &[Example])] = &[
         &[
             example("quorate restore 20260131T101500Z-1f0a", "by the id that `backup list` shows"),
             example("quorate restore /mnt/usb/20260131T101500Z-1f0a", "a backup that was copied here"),
+            example("quorate restore -bump-revision=1000000000 etcd.db", "a snapshot file of a Kubernetes cluster"),
         ],
     ),
     (

@@ -11,7 +11,8 @@ use crate::plan::restore::Begin;
 use crate::view::{json_line, plan_json, plan_text};
 
 pub fn run(args: &RestoreArgs, context: &Context) -> Result<Exit, Failure> {
-    let options = args.anew.then(|| "-anew".to_owned()).into_iter().chain([args.backup.clone()]).collect();
+    let bump = args.bump_revision.map(|bump| format!("-bump-revision={bump}"));
+    let options = args.anew.then(|| "-anew".to_owned()).into_iter().chain(bump).chain([args.backup.clone()]).collect();
     // Its plan rests on a trial of the backup, and is not saved.
     let request = Request { command: "restore", planned_by: None, options };
     if !args.auto_approve {
@@ -23,7 +24,9 @@ pub fn run(args: &RestoreArgs, context: &Context) -> Result<Exit, Failure> {
         let begin = if args.anew { Begin::Anew } else { Begin::GoOn };
         let screen = &context.screen;
         let reporter = screen.reporter(None);
-        let planned = session::make_restore(&session, &args.backup, begin, &|event| reporter.event(&event)).await;
+        let planned =
+            session::make_restore(&session, &args.backup, begin, args.bump_revision, &|event| reporter.event(&event))
+                .await;
         reporter.close();
         let Planned { plan, live } = planned?;
         match screen.format {

@@ -108,9 +108,10 @@ pub async fn make_restore(
     session: &Session,
     backup: &str,
     begin: Begin,
+    bump_revision: Option<u64>,
     events: Events<'_>,
 ) -> Result<Planned, Failure> {
-    session.plan_restore(backup, begin, events).await.map_err(|error| named(error, session))
+    session.plan_restore_with_bump(backup, begin, bump_revision, events).await.map_err(|error| named(error, session))
 }
 
 /// Restores, as planned.

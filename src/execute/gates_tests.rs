@@ -387,6 +387,7 @@ fn readding_m1() -> Replacement {
         to: Version::new(3, 1, 20),
         over: None,
         source: String::new(),
+        bump_revision: None,
         first: Vec::new(),
         then: Vec::new(),
         member_list: listed().to_vec(),

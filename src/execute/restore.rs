@@ -5,8 +5,10 @@ use std::collections::BTreeMap;
 
 use futures_util::future::join_all;
 
-use crate::backup::{Assembled, Assembly, BackupFile, ExaminedV3, Tools, assemble, packed_set, v2_compare};
-use crate::etcd::{Client, Consistency, EtcdError, KeyDigest};
+use crate::backup::{
+    Assembled, Assembly, BackupError, BackupFile, ExaminedV3, Tools, assemble, packed_set, v2_compare,
+};
+use crate::etcd::{Client, Consistency, EtcdError, KeyDigest, SnapshotDb};
 use crate::execute::ExecuteError;
 use crate::execute::effects::{Performer, done, skipped};
 use crate::execute::event::Event;
@@ -69,7 +71,8 @@ pub async fn lay_all(performer: &Performer<'_>, step: &Step) -> Result<EffectRes
     };
     let peers: Vec<(MemberName, Vec<String>)> =
         action.members.iter().map(|(name, member)| (name.clone(), member.peer_urls.clone())).collect();
-    let lay = Lay { performer, step, action, restore, set: set.as_deref(), peers: &peers };
+    let bump_revision = bump(performer, restore).await?.map(|bump| bump.argument);
+    let lay = Lay { performer, step, action, restore, set: set.as_deref(), peers: &peers, bump_revision };
     let each =
         action.members.iter().map(async |(name, member)| Ok::<_, ExecuteError>((name, lay.one(name, member).await?)));
     let (mut size, mut already) = (0, 0);
@@ -87,6 +90,23 @@ pub async fn lay_all(performer: &Performer<'_>, step: &Step) -> Result<EffectRes
     Ok(done(Detail::DataReady { size: Bytes(size), already }))
 }
 
+/// A revision bump, worked out for one snapshot.
+struct Bump {
+    /// The revision that members start at: the snapshot's, plus what the user asked for.
+    target: Revision,
+    /// The value of `--bump-revision`. etcd adds it to the revision of the last record, which may be below the snapshot's.
+    argument: u64,
+}
+
+async fn bump(performer: &Performer<'_>, restore: &RestoreWorld) -> Result<Option<Bump>, ExecuteError> {
+    let amount = performer.plan.restored_from().and_then(|backup| backup.bump_revision);
+    let (Some(amount), Some(snapshot)) = (amount, &restore.opened.snapshot) else { return Ok(None) };
+    let revisions = SnapshotDb::read(&snapshot.path, SnapshotDb::revisions).await;
+    let revisions = revisions.map_err(|error| BackupError::not_a_snapshot(&snapshot.path, &error))?;
+    let target = Revision(revisions.current.0.saturating_add(amount));
+    Ok(Some(Bump { target, argument: target.0 - revisions.last_record.0 }))
+}
+
 /// What laying one member's data takes.
 struct Lay<'a> {
     performer: &'a Performer<'a>,
@@ -95,6 +115,7 @@ struct Lay<'a> {
     restore: &'a RestoreWorld,
     set: Option<&'a [Assembled]>,
     peers: &'a [(MemberName, Vec<String>)],
+    bump_revision: Option<u64>,
 }
 
 impl Lay<'_> {
@@ -120,7 +141,16 @@ impl Lay<'_> {
                 let size = file.size;
                 let identity = Identity { name, initial_cluster: self.peers, token: &token };
                 let unsupported_arch = (switch && there.arch != "amd64").then_some(there.arch.as_str());
-                (RestoreFrom::Snapshot { tool: &tool, identity, unsupported_arch }, file, size)
+                (
+                    RestoreFrom::Snapshot {
+                        tool: &tool,
+                        identity,
+                        unsupported_arch,
+                        bump_revision: self.bump_revision,
+                    },
+                    file,
+                    size,
+                )
             }
         };
         let site = Site { data_dir: member.data_dir.clone(), wal_dir: member.wal_dir.clone(), ..there.site.clone() };
@@ -146,11 +176,15 @@ pub async fn compare(performer: &Performer<'_>, step: &Step) -> Result<EffectRes
     let Action::CompareRestored { backup } = &step.action else {
         return Err(ExecuteError::WrongStep { step: step.id });
     };
-    let examined = &restore_of(performer, &backup.id)?.examined;
+    let restore = restore_of(performer, &backup.id)?;
+    let (examined, bumped) = (&restore.examined, bump(performer, restore).await?.map(|bump| bump.target));
     let clients = performer.world.clients();
     let compared = async {
         let v3 = match &examined.v3 {
-            Some(expected) => Some(compare_v3(&clients, expected).await?),
+            Some(expected) => Some(match bumped {
+                Some(bumped) => compare_bumped(&clients, expected, bumped).await?,
+                None => compare_v3(&clients, expected).await?,
+            }),
             None => None,
         };
         let v2 = match (&backup.v2, &examined.v2) {
@@ -163,7 +197,7 @@ pub async fn compare(performer: &Performer<'_>, step: &Step) -> Result<EffectRes
     match compared.await {
         Ok((v3, v2)) => Ok(done(Detail::AsInBackup {
             members: u32::try_from(clients.len()).unwrap_or(u32::MAX),
-            revision: examined.v3.as_ref().map(|v3| v3.revision),
+            revision: bumped.or(examined.v3.as_ref().map(|v3| v3.revision)),
             v3: v3.flatten(),
             v2,
         })),
@@ -196,6 +230,24 @@ impl From<EtcdError> for Unequal {
     fn from(error: EtcdError) -> Self {
         Self::Etcd(error)
     }
+}
+
+/// A bump leaves the keys as they are and discards their history, so `HashKV` differs from the backup's.
+async fn compare_bumped(
+    clients: &BTreeMap<MemberName, Client>,
+    expected: &ExaminedV3,
+    bumped: Revision,
+) -> Result<Option<KeysCompared>, Unequal> {
+    let before = Revision(bumped.0 - 1);
+    let keys = compare_v3(clients, &ExaminedV3 { revision: bumped, hash_kv: None, ..expected.clone() }).await?;
+    for (name, client) in clients {
+        match client.count_keys_at(before).await {
+            Err(EtcdError::Compacted { .. }) => {}
+            Err(error) => return Err(error.into()),
+            Ok(_) => return Err(Unequal::Differs(format!("{name} has not marked revision {before} compacted"))),
+        }
+    }
+    Ok(keys)
 }
 
 async fn compare_v3(

@@ -63,6 +63,10 @@ pub fn snapshot(bytes: &[u8]) {
             assert_eq!(verify(Some(facts.sha256)).ok(), Some(facts));
             let another = verify(Some(Sha256([0; 32])));
             assert!(matches!(another, Err(SnapshotFileError::AnotherSnapshot { .. })));
+            // A whole file may still hold any pages: reading them fails or succeeds, and never panics.
+            drop(doors::block_on(crate::etcd::SnapshotDb::read(&path, |db| {
+                Ok((db.revisions().is_ok(), db.minor().is_ok(), db.has_kubernetes_keys().is_ok()))
+            })));
             // Any byte of it counts.
             let at = usize::from(content[0]) * 7 % file.len();
             file[at] ^= 1;

@@ -173,6 +173,11 @@ impl Knowledge {
         feature::features_of(&self.features, version)
     }
 
+    /// The versions that have a feature.
+    pub(crate) fn versions_with(&self, feature: Feature) -> Option<&Versions> {
+        self.features.iter().find(|fact| fact.feature == feature).map(|fact| &fact.versions)
+    }
+
     /// Whether a member of this version may be made to write an entry that takes `feature` to apply: every version
     /// that can be in its cluster must have it. A cluster's version is the lowest minor among its members, and the
     /// others are at most one above; where it is not known, one below and one above are reckoned with.

@@ -25,7 +25,7 @@ pub use replace::{
     DataCopy, MemberReplacement, REPLACEMENT_FORMAT, ReplaceAction, Replacement, ReplacementKind, ReplacementPhase,
 };
 
-pub use restore::{Proof, RestoreAction, RestoreMember, RestoreSource, SavedV2, SavedV3};
+pub use restore::{Proof, RestoreAction, RestoreMember, RestoreSource, SavedV2, SavedV3, SnapshotFile};
 
 /// The format of a saved plan. One that does not match is refused.
 pub const PLAN_FORMAT: u32 = 1;
@@ -217,7 +217,11 @@ impl Plan {
             let is_kept = backup.path == self.declared.backup.dir.join(&backup.id);
             if is_kept { backup.id.clone() } else { backup.path.display().to_string() }
         });
-        std::iter::once(word.to_owned()).chain(backup).collect()
+        let bump = self.restored_from().and_then(|backup| backup.bump_revision);
+        std::iter::once(word.to_owned())
+            .chain(bump.map(|bump| format!("-bump-revision={bump}")))
+            .chain(backup)
+            .collect()
     }
 
     /// The words of the command, after `quorate`, that does what this plan says.

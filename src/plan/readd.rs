@@ -81,6 +81,7 @@ pub fn note(survey: &Survey<'_>, member: &Surveyed<'_>, back: Back<'_>) -> Optio
         to: back.to.clone(),
         over: None,
         source: String::new(),
+        bump_revision: None,
         first: Vec::new(),
         then: Vec::new(),
         member_list: vec![ListedMember { name: member.view.name.to_string(), ..before.clone() }],

@@ -538,7 +538,13 @@ pub const RULES: &[Rule] = &[
         "revisions-go-back",
         "Clients of a restored cluster see revisions go back.",
         "Watchers and caches that count on growing revisions would miss changes.",
-        "Where the version can: it bumps revisions; else restart clients that cache.",
+        "Restore with -bump-revision=N where the version supports it. Otherwise restart clients that cache keys.",
+    ),
+    check(
+        "bump-revision-supported",
+        "-bump-revision needs a v3 snapshot and a version whose restore tool can bump revisions.",
+        "Without the bump, revisions would go back although the user asked that they do not.",
+        "Declare a version that supports it, or restore without -bump-revision and restart clients that watch keys.",
     ),
     check(
         "rollback-points",

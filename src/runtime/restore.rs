@@ -40,7 +40,13 @@ pub struct RestoreRequest<'a> {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RestoreFrom<'a> {
     /// A v3 snapshot, restored with a tool of the release on the host.
-    Snapshot { tool: &'a str, identity: Identity<'a>, unsupported_arch: Option<&'a str> },
+    Snapshot {
+        tool: &'a str,
+        identity: Identity<'a>,
+        unsupported_arch: Option<&'a str>,
+        /// The tool's `--bump-revision`, which goes with `--mark-compacted`.
+        bump_revision: Option<u64>,
+    },
     /// A packed data directory, only to be unpacked.
     DataDir,
 }
@@ -87,12 +93,14 @@ pub async fn restore_beside(
     }
     let deadline = LEAST + Duration::from_secs(request.size.0 / BYTES_A_SECOND);
     let answer = match &request.from {
-        RestoreFrom::Snapshot { tool, identity, unsupported_arch } => {
+        RestoreFrom::Snapshot { tool, identity, unsupported_arch, bump_revision } => {
             let tool = check_path("tool", tool)?;
             let (initial, own) = identity.as_options()?;
             let arch = unsupported_arch.unwrap_or_default();
             let name = identity.name.as_str();
-            let args = [site.data_dir.as_str(), wal, id, user, &tool, name, &initial, identity.token, &own, arch];
+            let bump = bump_revision.map(|bump| bump.to_string()).unwrap_or_default();
+            let args =
+                [site.data_dir.as_str(), wal, id, user, &tool, name, &initial, identity.token, &own, arch, &bump];
             ask(host, scripts::RESTORE_SNAPSHOT, &args, deadline).await?
         }
         RestoreFrom::DataDir => ask(host, scripts::UNPACK_DATA, &[&site.data_dir, wal, id, user], deadline).await?,

@@ -1,13 +1,16 @@
 //! A restore at a person's wish: the backup is opened and restored on trial, then planned like any other work.
 
+use std::path::Path;
+
 use crate::backup::{self, BackupError, Examined, Kept, Opened, Tools, TrialListens, packed_set};
+use crate::etcd::SnapshotDb;
 use crate::execute::StopSignal;
 use crate::execute::event::Event;
 use crate::execute::journal::Ending;
 use crate::execute::world::RestoreWorld;
 use crate::knowledge::Feature;
 use crate::observe::login;
-use crate::plan::model::{Plan, Proof, Refusal, RestoreSource, SavedV2, SavedV3};
+use crate::plan::model::{Plan, Proof, Refusal, RestoreSource, SavedV2, SavedV3, SnapshotFile};
 use crate::plan::restore::{Begin, RestoreInput, plan};
 use crate::plan::{Creation, Input, declared_releases};
 use crate::session::plan::{Live, Planned};
@@ -15,18 +18,32 @@ use crate::session::releases::{Found, get};
 use crate::session::run::Ran;
 use crate::session::{Events, Session, SessionError};
 use crate::spec::model::{Toggle, Verify};
+use crate::units::Version;
 
 impl Session {
     /// Opens the backup, looks at what is there, tries the backup with the declared version, and plans.
     pub async fn plan_restore(&self, which: &str, begin: Begin, events: Events<'_>) -> Result<Planned, SessionError> {
-        let which = self.where_it_lay(which)?;
-        let opened = backup::open(&self.cluster.backup.dir, &which).await.map_err(SessionError::NotRestorable)?;
+        self.plan_restore_with_bump(which, begin, None, events).await
+    }
+
+    /// As [`Self::plan_restore`], for a restore that raises the revision by `bump_revision`.
+    pub(crate) async fn plan_restore_with_bump(
+        &self,
+        which: &str,
+        begin: Begin,
+        bump_revision: Option<u64>,
+        events: Events<'_>,
+    ) -> Result<Planned, SessionError> {
+        let opened = self.open_backup(which).await?;
+        let kubernetes = has_kubernetes_keys(&opened).await;
+        let source = |examined: &Examined, proof| RestoreSource {
+            bump_revision,
+            ..self.restore_source(&opened, examined, proof, kubernetes)
+        };
         let mut live = self.look(Toggle::Off).await?;
         // Nothing is fetched or tried for a plan that would be refused for other reasons.
         let told = Examined::by_manifest(&opened.kept.manifest);
-        if let Err(refusals) =
-            self.decide_restore(&live, &Found::default(), &source(&opened, &told, Proof::Manifest), begin)
-        {
+        if let Err(refusals) = self.decide_restore(&live, &Found::default(), &source(&told, Proof::Manifest), begin) {
             let refusals: Vec<Refusal> =
                 refusals.into_iter().filter(|refusal| refusal.rule != "release-available").collect();
             if !refusals.is_empty() {
@@ -40,27 +57,34 @@ impl Session {
             Verify::Restore => (self.examine(&opened, &live).await?, Proof::Trial),
             Verify::Hash => (told, Proof::Manifest),
         };
-        let plan = self
-            .decide_restore(&live, &live.found, &source(&opened, &examined, proof), begin)
-            .map_err(SessionError::Refused)?;
+        let plan =
+            self.decide_restore(&live, &live.found, &source(&examined, proof), begin).map_err(SessionError::Refused)?;
         live.restore =
             Some(RestoreWorld { opened, examined, packed_dir: self.state.restores_dir(&self.cluster.name)? });
         Ok(Planned { plan, live })
     }
 
-    /// A restore that was cut off is finished by the id of its backup: hosts and plans name that. Where no backup of
-    /// this id is in the folder of the spec, the run that restored it may tell by which path it was found.
-    fn where_it_lay(&self, which: &str) -> Result<String, SessionError> {
-        if which.contains('/') || backup::find(&self.cluster.backup.dir, which)?.is_some() {
-            return Ok(which.to_owned());
+    /// Hosts and plans name the backup of an interrupted restore by its id. If the spec's folder has no backup with this id,
+    /// an earlier run may have recorded its path.
+    async fn open_backup(&self, which: &str) -> Result<Opened, SessionError> {
+        let dir = &self.cluster.backup.dir;
+        if which.contains('/') || Path::new(which).is_file() || backup::find(dir, which)?.is_some() {
+            return backup::open(dir, which).await.map_err(SessionError::NotRestorable);
         }
-        let path = self.state.run_ids()?.iter().rev().find_map(|run| {
+        let recorded = self.state.run_ids()?.iter().rev().find_map(|run| {
             let plan = self.state.run(run).ok()?.plan.ok()?;
             let backup =
                 plan.restored_from().filter(|backup| backup.id == which && plan.cluster == self.cluster.name)?;
-            backup.path.is_dir().then(|| backup.path.display().to_string())
+            backup.path.exists().then(|| backup.path.clone())
         });
-        Ok(path.unwrap_or_else(|| which.to_owned()))
+        if let Some(path) = recorded {
+            let opened = backup::open_path(&path).await.map_err(SessionError::NotRestorable)?;
+            // A nightly job may have overwritten a snapshot file.
+            if opened.kept.manifest.id == which {
+                return Ok(opened);
+            }
+        }
+        backup::open(dir, which).await.map_err(SessionError::NotRestorable)
     }
 
     /// Performs it, and, when it is complete, forgets what was packed for it. All that time the backup says that it is needed.
@@ -72,9 +96,10 @@ impl Session {
         events: Events<'_>,
     ) -> Result<Ran, SessionError> {
         let Some(restore) = &live.restore else { return self.execute(plan, live, stop, events).await };
-        let backup = &restore.opened.kept;
+        // A snapshot file is the user's: nothing is written beside it, and nothing prunes it.
+        let backup = Some(&restore.opened.kept).filter(|_| !restore.opened.is_snapshot_file());
         let holder = self.lock.as_ref().map(|lock| lock.holder.line()).unwrap_or_default();
-        if let Err(error) = backup::begin_restore(&backup.path, &holder) {
+        if let Some(Err(error)) = backup.map(|backup| backup::begin_restore(&backup.path, &holder)) {
             // Who can write nothing there removes nothing from there either.
             events(Event::Notice {
                 text: format!("that the backup is being restored is not noted beside it: {error}"),
@@ -97,10 +122,10 @@ impl Session {
     }
 
     /// Restores of other backups that were begun before, and given up for this one, are at their end as well.
-    fn end_restores(&self, restored: &Kept) -> Result<(), BackupError> {
+    fn end_restores(&self, restored: Option<&Kept>) -> Result<(), BackupError> {
         let others = backup::list(&self.cluster.backup.dir).map(|listing| listing.complete).unwrap_or_default();
         let given_up = others.iter().filter(|kept| kept.manifest.cluster == self.cluster.name);
-        given_up.chain([restored]).try_for_each(|kept| backup::end_restore(&kept.path))
+        given_up.chain(restored).try_for_each(|kept| backup::end_restore(&kept.path))
     }
 
     fn decide_restore(
@@ -145,31 +170,51 @@ impl Session {
         let examined = backup::examine(opened, &tools, &self.state.scratch_dir()?).await;
         examined.map_err(SessionError::NotRestorable)
     }
+
+    fn restore_source(&self, opened: &Opened, examined: &Examined, proof: Proof, kubernetes: bool) -> RestoreSource {
+        let manifest = &opened.kept.manifest;
+        let source = RestoreSource {
+            id: manifest.id.clone(),
+            path: opened.kept.path.clone(),
+            cluster: manifest.cluster.clone(),
+            cluster_id: Some(manifest.cluster_id),
+            taken_at: manifest.taken_at.clone(),
+            member: manifest.member.clone(),
+            version: manifest.server_version.clone(),
+            proof,
+            v3: opened.snapshot.as_ref().zip(examined.v3.as_ref()).map(|(file, v3)| SavedV3 {
+                size: file.size,
+                revision: v3.revision,
+                keys: v3.keys.as_ref().map(|keys| (keys.keys, keys.digest)),
+                hash_kv: v3.hash_kv,
+                alarms: v3.alarms.clone(),
+                told_down_to: v3.told_down_to,
+                kubernetes,
+            }),
+            v2: opened.v2_archive.as_ref().map(|file| {
+                let told = manifest.v2.as_ref().and_then(|v2| v2.keys.clone());
+                let keys = examined.v2.as_ref().map(crate::etcd::V2Tree::digest).or(told);
+                SavedV2 { size: file.size, keys: keys.map(|keys| (keys.keys, keys.digest)) }
+            }),
+            snapshot_file: None,
+            bump_revision: None,
+        };
+        if !opened.is_snapshot_file() {
+            return source;
+        }
+        RestoreSource {
+            cluster: self.cluster.name.clone(),
+            cluster_id: None,
+            // Without a recorded version, the test restore shows whether the declared one can read the data.
+            version: manifest.cluster_version.clone().unwrap_or_else(|| self.cluster.version.clone()),
+            snapshot_file: Some(SnapshotFile { minor: manifest.cluster_version.as_ref().map(Version::minor) }),
+            ..source
+        }
+    }
 }
 
-fn source(opened: &Opened, examined: &Examined, proof: Proof) -> RestoreSource {
-    let manifest = &opened.kept.manifest;
-    RestoreSource {
-        id: manifest.id.clone(),
-        path: opened.kept.path.clone(),
-        cluster: manifest.cluster.clone(),
-        cluster_id: Some(manifest.cluster_id),
-        taken_at: manifest.taken_at.clone(),
-        member: manifest.member.clone(),
-        version: manifest.server_version.clone(),
-        proof,
-        v3: opened.snapshot.as_ref().zip(examined.v3.as_ref()).map(|(file, v3)| SavedV3 {
-            size: file.size,
-            revision: v3.revision,
-            keys: v3.keys.as_ref().map(|keys| (keys.keys, keys.digest)),
-            hash_kv: v3.hash_kv,
-            alarms: v3.alarms.clone(),
-            told_down_to: v3.told_down_to,
-        }),
-        v2: opened.v2_archive.as_ref().map(|file| {
-            let told = manifest.v2.as_ref().and_then(|v2| v2.keys.clone());
-            let keys = examined.v2.as_ref().map(crate::etcd::V2Tree::digest).or(told);
-            SavedV2 { size: file.size, keys: keys.map(|keys| (keys.keys, keys.digest)) }
-        }),
-    }
+/// This only selects advice, so a database that cannot be read here is left to the test restore.
+async fn has_kubernetes_keys(opened: &Opened) -> bool {
+    let Some(snapshot) = &opened.snapshot else { return false };
+    SnapshotDb::read(&snapshot.path, SnapshotDb::has_kubernetes_keys).await.unwrap_or(false)
 }

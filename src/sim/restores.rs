@@ -125,7 +125,10 @@ impl Sim {
                 hash_kv: None,
                 alarms: BTreeSet::new(),
                 told_down_to: None,
+                kubernetes: false,
             }),
+            snapshot_file: None,
+            bump_revision: None,
             v2: (self.scenario.saves_v2 || !release.v3).then_some(SavedV2 { size: Bytes::mebi(2), keys: None }),
         })
     }

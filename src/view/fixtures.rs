@@ -535,6 +535,7 @@ fn replacement() -> Replacement {
         to: version("3.1.20"),
         over: None,
         source: "20260102T030405Z-0a0b0c0d".to_owned(),
+        bump_revision: None,
         first: vec![name("m2"), name("m3")],
         then: vec![name("m1")],
         member_list: member_list().to_vec(),

@@ -20,11 +20,15 @@ pub fn write_source(page: &mut Page, plan: &Plan, backup: &RestoreSource) {
 
 /// Which backup, what it holds, how that is known; and what is lost.
 pub fn source_rows(plan: &Plan, backup: &RestoreSource) -> [(&'static str, String); 5] {
-    let taken = format!("taken {} from {}, which ran {}", backup.taken_at, backup.member, backup.version);
+    let taken = match backup.snapshot_file {
+        Some(_) => format!("snapshot file of etcd {}, modified {}", backup.written_by(), backup.taken_at),
+        None => format!("taken {} from {}, which ran {}", backup.taken_at, backup.member, backup.version),
+    };
     let known = match backup.proof {
         Proof::Trial => {
             "its hashes, and a trial restore in a scratch place just now, with the version that it is restored to"
         }
+        Proof::Manifest if backup.snapshot_file.is_some() => "its checksum; there was no test restore",
         Proof::Manifest => "its hashes and its manifest; it was not restored on trial",
     };
     [
@@ -41,7 +45,9 @@ fn contents(backup: &RestoreSource) -> String {
         Some((number, digest)) => format!("{} keys, sha256 {}", grouped(*number), digest.short()),
         None => "keys that were not counted".to_owned(),
     };
-    let v3 = backup.v3.as_ref().map(|v3| format!("v3: revision {}, {}", grouped(v3.revision.0), keys(&v3.keys)));
+    let bump = backup.bump_revision.map(|bump| format!(" (to be bumped by {} and marked compacted)", grouped(bump)));
+    let bump = bump.unwrap_or_default();
+    let v3 = backup.v3.as_ref().map(|v3| format!("v3: revision {}{bump}, {}", grouped(v3.revision.0), keys(&v3.keys)));
     let v2 = backup.v2.as_ref().map(|v2| format!("v2: {}", keys(&v2.keys)));
     joined(v3.into_iter().chain(v2))
 }

@@ -38,6 +38,9 @@ pub struct Replacement {
     pub over: Option<String>,
     /// What takes the place of the data, for people: the runs of the rollback points, the id of a backup.
     pub source: String,
+    /// What a restore adds to the revision. A run that resumes it must add the same, or members would differ.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bump_revision: Option<u64>,
     /// Exactly a quorum: they are started first, together.
     pub first: Vec<MemberName>,
     /// The others, one by one, in this order.

@@ -10,11 +10,11 @@ use crate::knowledge::RestoreMeans;
 use crate::observe::inventory::HashKv;
 use crate::units::{Bytes, ClusterId, ClusterName, MemberName, Minor, Revision, Sha256, Version};
 
-/// A backup whose files are what its manifest says, and what it was found to hold.
+/// The backup that is restored, and what it was found to hold.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RestoreSource {
     pub id: String,
-    /// Its folder on the controller.
+    /// Its folder on the controller, or the snapshot file.
     pub path: PathBuf,
     pub cluster: ClusterName,
     /// As etcd told it.
@@ -28,6 +28,20 @@ pub struct RestoreSource {
     pub proof: Proof,
     pub v3: Option<SavedV3>,
     pub v2: Option<SavedV2>,
+    /// Set for a plain snapshot file, which records little about its origin. `cluster` is then the cluster that is restored,
+    /// `taken_at` is the file's modification time, `member` is `unknown`, and `version` only selects the restore rule.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub snapshot_file: Option<SnapshotFile>,
+    /// The restore raises the revision by this much, and marks all earlier revisions compacted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bump_revision: Option<u64>,
+}
+
+/// What a file from `etcdctl snapshot save` records about its origin.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SnapshotFile {
+    /// The version of the data, if the cluster had decided one.
+    pub minor: Option<Minor>,
 }
 
 /// How it is known what the backup holds.
@@ -54,6 +68,9 @@ pub struct SavedV3 {
     /// etcd had been told to go down to this minor when it was taken, and remembers that (3.6+).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub told_down_to: Option<Minor>,
+    /// The keys look as if kube-apiserver wrote them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub kubernetes: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -63,6 +80,15 @@ pub struct SavedV2 {
 }
 
 impl RestoreSource {
+    /// The etcd version that wrote it, as precisely as that is known.
+    pub(crate) fn written_by(&self) -> String {
+        match &self.snapshot_file {
+            None => self.version.to_string(),
+            Some(SnapshotFile { minor: Some(minor) }) => minor.to_string(),
+            Some(SnapshotFile { minor: None }) => "an unknown version".to_owned(),
+        }
+    }
+
     /// Of all files.
     pub fn size(&self) -> Bytes {
         let v2 = self.v2.as_ref().map_or(0, |v2| v2.size.0);

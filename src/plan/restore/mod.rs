@@ -2,15 +2,16 @@
 //! now is moved aside, and what an earlier try left is finished.
 //!
 //! `members` says where each one's data goes and what it will run; `under_way` what an earlier try left, and what the note
-//! will say; `steps` makes the steps of all that.
+//! will say; `revisions` decides about a revision bump; `steps` makes the steps of all that.
 
 mod members;
+mod revisions;
 mod steps;
 mod under_way;
 
 use std::collections::BTreeMap;
 
-use crate::knowledge::{Feature, KeySpace, Knowledge, RestoreMeans, RestoreRule};
+use crate::knowledge::{KeySpace, Knowledge, RestoreMeans, RestoreRule};
 use crate::plan::findings::{Findings, Words};
 use crate::plan::model::{
     CheckOutcome, Kind, PLAN_FORMAT, Plan, Proof, Refusal, ReleasePin, RestoreSource, Rung, Step, Summary,
@@ -45,10 +46,15 @@ pub enum Begin {
 
 /// Makes the plan, or says every reason why there is none.
 pub fn plan(from: &RestoreInput<'_>) -> Result<Plan, Vec<Refusal>> {
-    let (input, backup) = (&from.input, from.backup);
+    let input = &from.input;
     let survey = Survey::of(input.inventory);
     let mut findings = Findings::default();
     let noted = under_way::find(from, &mut findings);
+    // A resumed restore keeps the bump that it began with.
+    let bump_revision = noted.as_ref().map_or(from.backup.bump_revision, |note| note.bump_revision);
+    let backup = &RestoreSource { bump_revision, ..from.backup.clone() };
+    let from = &RestoreInput { backup, ..*from };
+    revisions::check_bump(from, &mut findings);
     let phase_told = noted.as_ref().map(|note| note.phase);
     let under_way = noted.map(|note| under_way::as_it_is(note, &survey, &mut findings));
     // While one is under way some may serve their new data and some their old. Else a stranger's data is not moved aside: the
@@ -75,7 +81,7 @@ pub fn plan(from: &RestoreInput<'_>) -> Result<Plan, Vec<Refusal>> {
         room::check_restore(input, &survey, (release, beside), &binaries, &mut findings);
     }
     let (Some(means), true) = (means, findings.refusals.is_empty()) else { return Err(findings.refusals) };
-    say_what_is_lost(from, &survey, &mut findings);
+    say_what_is_lost(from, &survey, under_way.is_some(), &mut findings);
     members::say_who_stays(input, &survey, &mut findings);
     let under_way = under_way.filter(|note| under_way::can_go_on(from, note, means));
     let ingredients = steps::Ingredients {
@@ -141,7 +147,7 @@ fn means(from: &RestoreInput<'_>, findings: &mut Findings) -> Option<RestoreMean
         "restore-known",
         None,
         Words {
-            seen: format!("{to} is declared; the backup {} holds {what} of {}", backup.id, backup.version),
+            seen: format!("{to} is declared; the backup {} holds {what} of {}", backup.id, backup.written_by()),
             must: "a backup is only restored to a version that is known to take it".to_owned(),
             fix: match into.as_slice() {
                 [] => format!("restore it by hand: no way is known for {what} of {}", backup.version.minor()),
@@ -153,7 +159,7 @@ fn means(from: &RestoreInput<'_>, findings: &mut Findings) -> Option<RestoreMean
     None
 }
 
-fn say_what_is_lost(from: &RestoreInput<'_>, survey: &Survey<'_>, findings: &mut Findings) {
+fn say_what_is_lost(from: &RestoreInput<'_>, survey: &Survey<'_>, resumed: bool, findings: &mut Findings) {
     let backup = from.backup;
     let is_foreign = backup.cluster != from.input.cluster.name;
     let now = survey.serving().filter_map(|(_, etcd)| etcd.revision).max();
@@ -169,26 +175,15 @@ fn say_what_is_lost(from: &RestoreInput<'_>, survey: &Survey<'_>, findings: &mut
     // Revisions of two clusters have nothing to do with each other.
     let lost = match is_foreign && is_something_there {
         true => format!("all that is there now is replaced by what cluster {} held", backup.cluster),
+        false if backup.snapshot_file.is_some() && is_something_there => {
+            "all current data is replaced by the snapshot. Check that it is of this cluster: the file does not record that".to_owned()
+        }
         false => {
             format!("everything that was written since {} is not in the restored cluster{behind}", backup.taken_at)
         }
     };
     findings.warn("restore-loses-writes", None, lost, None);
-    if backup.v3.is_some() {
-        let bump = from.input.knowledge.features(&from.input.cluster.version);
-        let advice = if bump.has(Feature::BumpRevision) {
-            "; where watchers keep caches (Kubernetes), restart them, or restore by hand with --bump-revision and \
-             --mark-compacted"
-        } else {
-            "; restart watchers that keep caches"
-        };
-        findings.warn(
-            "revisions-go-back",
-            None,
-            format!("clients connect anew, and watchers see revisions go back{advice}"),
-            None,
-        );
-    }
+    revisions::warn(from, now, resumed, findings);
     let v2_keys = survey.serving().filter_map(|(_, etcd)| etcd.v2_keys).max().unwrap_or_default();
     if backup.v2.is_none() && v2_keys > 0 {
         findings.warn(

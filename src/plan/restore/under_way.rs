@@ -12,7 +12,7 @@ use crate::plan::replacing::{Notes, has_run_since, notes, noun, refuse_wrong, wh
 use crate::plan::restore::{Begin, RestoreInput, version_there};
 use crate::plan::survey::Survey;
 use crate::plan::{anew, settings};
-use crate::units::MemberName;
+use crate::units::{MemberName, shell_word};
 
 /// The restore that is to be finished, if one is.
 pub(super) fn find(from: &RestoreInput<'_>, findings: &mut Findings) -> Option<Replacement> {
@@ -29,6 +29,9 @@ pub(super) fn find(from: &RestoreInput<'_>, findings: &mut Findings) -> Option<R
     };
     let to = &from.input.cluster.version;
     if note.kind == ReplacementKind::Restore && note.source == from.backup.id && note.to == *to {
+        if let Some(asked) = from.backup.bump_revision.filter(|asked| note.bump_revision != Some(*asked)) {
+            refuse_other_bump(&note, asked, findings);
+        }
         return Some(note);
     }
     findings.refuse(
@@ -44,15 +47,48 @@ pub(super) fn find(from: &RestoreInput<'_>, findings: &mut Findings) -> Option<R
             ),
             must: format!("what was begun is finished before a restore of {} to {to}", from.backup.id),
             fix: format!(
-                "finish it (`{}`, with version = \"{}\" declared), or give it up: `quorate restore -anew {}` moves aside whatever is there",
+                "finish it (`{}`, with version = \"{}\" declared), or give it up: `quorate restore {} {}` moves aside whatever is there",
                 note.command(),
                 note.to,
-                from.backup.id
+                start_over_options(from.backup.bump_revision),
+                argument(from.backup)
             ),
         },
         None,
     );
     None
+}
+
+/// Some members may already hold data with the bump that the restore began with.
+fn refuse_other_bump(note: &Replacement, asked: u64, findings: &mut Findings) {
+    let begun = match note.bump_revision {
+        Some(bump) => format!("with -bump-revision={bump}"),
+        None => "without -bump-revision".to_owned(),
+    };
+    let command = note.command();
+    findings.refuse(
+        "replacement-under-way",
+        None,
+        Words {
+            seen: format!("the interrupted restore of {} began {begun}", note.source),
+            must: "all members are restored to the same revision".to_owned(),
+            fix: format!("finish it with `{command}`, or start over with `{command} -anew -bump-revision={asked}`"),
+        },
+        None,
+    );
+}
+
+/// How a command names the backup. A snapshot file has no id until a run has recorded it.
+fn argument(backup: &RestoreSource) -> String {
+    match backup.snapshot_file {
+        Some(_) => shell_word(&backup.path.display().to_string()),
+        None => backup.id.clone(),
+    }
+}
+
+/// `-anew`, and the bump that starting over should keep.
+fn start_over_options(bump: Option<u64>) -> String {
+    bump.map_or_else(|| "-anew".to_owned(), |bump| format!("-anew -bump-revision={bump}"))
 }
 
 /// As far as it is by the data itself. Where the restored data is in place on all hosts, and not all were told so, nothing is replaced
@@ -89,8 +125,9 @@ pub(super) fn as_it_is(note: Replacement, survey: &Survey<'_>, findings: &mut Fi
                 ),
                 must: "what was acknowledged is given up only by somebody who says so".to_owned(),
                 fix: format!(
-                    "`{} -anew` restores all members again: what was written since is lost, and stays in the data that is moved aside",
-                    note.command()
+                    "`{} {}` restores all members again: what was written since is lost, and stays in the data that is moved aside",
+                    note.command(),
+                    start_over_options(note.bump_revision)
                 ),
             },
             None,
@@ -154,7 +191,11 @@ fn lost_while_starting(made: &CreateAction, backup: &RestoreSource, findings: &m
         Words {
             seen: format!("all members had their restored data, and of {} nothing is there any more", made.member),
             must: "a restore that was begun is finished with the members that it was begun with".to_owned(),
-            fix: format!("begin it again: `quorate restore -anew {}`", backup.id),
+            fix: format!(
+                "begin it again: `quorate restore {} {}`",
+                start_over_options(backup.bump_revision),
+                argument(backup)
+            ),
         },
         None,
     );
@@ -199,6 +240,7 @@ pub(super) fn replacement(
         to,
         over: over(from, survey),
         source: from.backup.id.clone(),
+        bump_revision: from.backup.bump_revision,
         // They hold the same, to the last bit: none must wait for another.
         first: members.keys().cloned().collect(),
         then: Vec::new(),

@@ -50,6 +50,7 @@ pub fn begin(
         to: to.clone(),
         over: None,
         source: set.runs().join(", "),
+        bump_revision: None,
         first: names.iter().take(quorum).cloned().collect(),
         then: names.iter().skip(quorum).cloned().collect(),
         // The copies hold it as it was: who was added since, or was given another URL, is not in it as it is now.

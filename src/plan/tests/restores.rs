@@ -10,7 +10,7 @@ use super::builders::*;
 use crate::execute::engine::effects;
 use crate::execute::journal::Effect;
 use crate::plan::model::{
-    Action, Gate, Plan, Proof, Refusal, Replacement, ReplacementPhase, RestoreSource, SavedV2, SavedV3,
+    Action, Gate, Plan, Proof, Refusal, Replacement, ReplacementPhase, RestoreSource, SavedV2, SavedV3, SnapshotFile,
 };
 use crate::plan::restore::{Begin, RestoreInput, plan};
 use crate::plan::{Creation, Input};
@@ -38,7 +38,10 @@ pub(super) fn backup(of: &str) -> RestoreSource {
             hash_kv: None,
             alarms: BTreeSet::new(),
             told_down_to: None,
+            kubernetes: false,
         }),
+        snapshot_file: None,
+        bump_revision: None,
         v2: None,
         version: of,
     }
@@ -454,4 +457,63 @@ fn the_same_input_gives_the_same_plan() {
     };
     assert_eq!(digest(Begin::GoOn), digest(Begin::GoOn));
     assert_eq!(digest(Begin::GoOn), digest(Begin::Anew), "where nothing is under way there is nothing to give up");
+}
+
+/// A plain snapshot file of a Kubernetes cluster.
+fn kubernetes_snapshot(of: &str, bump_revision: Option<u64>) -> RestoreSource {
+    let source = backup(of);
+    RestoreSource {
+        id: "snapshot-0123456789abcdef".to_owned(),
+        path: "/var/backups/my etcd.db".into(),
+        snapshot_file: Some(SnapshotFile { minor: Some(source.version.minor()) }),
+        v3: source.v3.clone().map(|v3| SavedV3 { kubernetes: true, ..v3 }),
+        bump_revision,
+        ..source
+    }
+}
+
+fn revision_warning(wanted: &Wanted) -> Option<String> {
+    wanted.plan().unwrap().warnings.into_iter().find(|note| note.rule == "revisions-go-back").map(|note| note.text)
+}
+
+#[test]
+fn a_bump_is_recommended_for_kubernetes_only_where_it_would_work() {
+    let warning = |version, bump| revision_warning(&restore(healthy(version), kubernetes_snapshot(version, bump)));
+    let recommended = warning("3.5.33", None).unwrap();
+    assert!(recommended.contains("Kubernetes") && recommended.ends_with("-bump-revision=1000000000"), "{recommended}");
+    assert_eq!(warning("3.5.33", Some(1_000_000_000)), None);
+    assert!(warning("3.5.33", Some(1)).unwrap().contains("a bump of 1 is too small"));
+    let too_old = warning("3.4.23", None).unwrap();
+    assert!(too_old.contains("restart the API servers") && !too_old.contains("-bump-revision"), "{too_old}");
+    assert!(!revision_warning(&restore(healthy("3.5.33"), backup("3.5.33"))).unwrap().contains("Kubernetes"));
+}
+
+#[test]
+fn a_bump_that_cannot_be_performed_is_refused() {
+    let refusal = |version, source| {
+        let source = RestoreSource { bump_revision: Some(1000), ..source };
+        let refusals = restore(healthy(version), source).plan().unwrap_err();
+        refusals.into_iter().find(|refusal| refusal.rule == "bump-revision-supported").unwrap()
+    };
+    let too_old = refusal("3.4.23", backup("3.4.23"));
+    assert!(too_old.seen.contains("3.4.23 cannot bump") && too_old.fix.contains("3.4.27"), "{too_old:?}");
+    assert!(refusal("3.5.33", with_v2("3.5.33")).fix.contains("5eed5eed/snapshot.db"));
+    assert!(refusal("2.2.5", with_v2("2.2.5")).seen.contains("only v2 keys"));
+}
+
+#[test]
+fn a_resumed_restore_keeps_the_bump_that_it_began_with() {
+    let resumed = |began, asked| {
+        let wanted = restore(healthy("3.5.33"), kubernetes_snapshot("3.5.33", began));
+        Wanted { backup: kubernetes_snapshot("3.5.33", asked), ..wanted.cut_off(ReplacementPhase::Replacing) }
+    };
+    for asked in [None, Some(7)] {
+        let plan = resumed(Some(7), asked).plan().unwrap();
+        assert_eq!(plan.finished_by(), ["restore", "-bump-revision=7", "/var/backups/my etcd.db"]);
+    }
+    assert!(resumed(Some(7), Some(8)).refused("replacement-under-way").contains("began with -bump-revision=7"));
+    assert!(resumed(None, Some(8)).refused("replacement-under-way").contains("began without -bump-revision"));
+    assert!(!revision_warning(&resumed(None, None)).unwrap().contains("-bump-revision"));
+    let plan = Wanted { begin: Begin::Anew, ..resumed(Some(7), Some(8)) }.plan().unwrap();
+    assert_eq!(plan.replacement().unwrap().bump_revision, Some(8));
 }

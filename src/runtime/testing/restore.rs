@@ -47,7 +47,7 @@ impl Wanted {
 
     fn snapshot(&self) -> RestoreRequest<'_> {
         let identity = Identity { name: &self.name, initial_cluster: &self.peers, token: "quorate-restore-1" };
-        self.request(RestoreFrom::Snapshot { tool: &self.tool, identity, unsupported_arch: None })
+        self.request(RestoreFrom::Snapshot { tool: &self.tool, identity, unsupported_arch: None, bump_revision: None })
     }
 
     fn below(&self, name: &str) -> PathBuf {

@@ -1,0 +1,100 @@
+//! Opens a plain snapshot file, as `etcdctl snapshot save` writes it, for a restore or a verification.
+
+use std::path::Path;
+
+use time::OffsetDateTime;
+
+use super::manifest::{self, Kept, Manifest, V3Content};
+use super::open::{BackupFile, Opened};
+use super::{BackupError, take};
+use crate::etcd::SnapshotDb;
+use crate::etcd::snapshot::{self, SnapshotFileError};
+use crate::spec::model::Verify;
+use crate::units::{ClusterId, MemberId, RaftIndex, Version};
+
+/// Stands for the names of the cluster and the member, which a snapshot does not record.
+const UNKNOWN: &str = "unknown";
+
+/// Checks the file and describes it in a manifest that exists only in memory.
+///
+/// The id comes from the content, so an interrupted restore accepts the same snapshot at any path, and no other snapshot
+/// at the same path. What a snapshot does not record is zero or [`UNKNOWN`]. The file is never written to.
+pub(super) async fn open(path: &Path) -> Result<Opened, BackupError> {
+    let facts = snapshot::verify(path, None).await.map_err(|error| explain(path, error))?;
+    let contents = SnapshotDb::read(path, |db| Ok((db.revisions()?.current, db.minor()?))).await;
+    let (revision, minor) = contents.map_err(|error| BackupError::not_a_snapshot(path, &error))?;
+    let modified = path.metadata().and_then(|metadata| metadata.modified());
+    let modified = modified.map_err(|error| BackupError::not_a_snapshot(path, &error))?;
+    let cluster_version = minor.map(|minor| Version::new(minor.major(), minor.number(), 0));
+    let version = cluster_version.clone().unwrap_or(Version::new(0, 0, 0));
+    let manifest = Manifest {
+        format: Manifest::FORMAT,
+        id: format!("snapshot-{}", hex::encode(&facts.sha256.0[..8])),
+        // A constant that is a valid name.
+        cluster: UNKNOWN.parse().expect("a cluster name"),
+        cluster_id: ClusterId(0),
+        member: UNKNOWN.parse().expect("a member name"),
+        member_id: MemberId(0),
+        server_version: version.clone(),
+        cluster_version,
+        tools_version: version,
+        before: None,
+        taken_at: take::rfc3339(OffsetDateTime::from(modified)),
+        duration_ms: 0,
+        verify: Verify::Hash,
+        raft_index: RaftIndex(0),
+        v3: Some(V3Content { size: facts.size, sha256: facts.sha256, revision, keys: None }),
+        v2: None,
+        checks: Vec::new(),
+    };
+    let (size, sha256) = manifest::file_digest(path).await?;
+    Ok(Opened {
+        kept: Kept { path: path.to_owned(), manifest },
+        snapshot: Some(BackupFile { path: path.to_owned(), size, sha256 }),
+        v2_archive: None,
+    })
+}
+
+/// Words the error for a file that may never have been a snapshot.
+fn explain(path: &Path, error: SnapshotFileError) -> BackupError {
+    let reason = match error {
+        SnapshotFileError::Unreadable { reason, .. } => format!("it cannot be read: {reason}"),
+        SnapshotFileError::TooSmall { size, .. } => format!("it has only {size} bytes"),
+        SnapshotFileError::NoDigest { .. } => {
+            "it has no checksum at its end, so it is truncated, an archive, or a copy of member/snap/db".to_owned()
+        }
+        SnapshotFileError::Cut { size, .. } => {
+            format!("no snapshot has {size} bytes, so it is truncated, compressed, or another kind of file")
+        }
+        SnapshotFileError::Damaged { .. } => "its content does not match the checksum at its end".to_owned(),
+        SnapshotFileError::NotADatabase { .. } => "it does not hold a bbolt database".to_owned(),
+        SnapshotFileError::AnotherSnapshot { .. } => return error.into(),
+    };
+    BackupError::not_a_snapshot(path, &reason)
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::units::Sha256;
+
+    #[tokio::test]
+    async fn other_files_are_refused_with_the_cause() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("etcd.db");
+        let sealed = |content: Vec<u8>| [content.as_slice(), &Sha256::of(&content).0].concat();
+        let mut only_magic = vec![0; 4096];
+        only_magic[16..20].copy_from_slice(&0xED0C_DAEDu32.to_le_bytes());
+        for (content, cause) in [
+            (Vec::new(), "only 0 bytes"),
+            (vec![1; 4096], "a copy of member/snap/db"),
+            (vec![1; 5000], "compressed"),
+            (vec![1; 4096 + 32], "does not match the checksum"),
+            (sealed(vec![1; 4096]), "does not hold a bbolt database"),
+            (sealed(only_magic), "format version 2"),
+        ] {
+            std::fs::write(&path, content).unwrap();
+            let error = super::super::open(dir.path(), path.to_str().unwrap()).await.unwrap_err().to_string();
+            assert!(error.contains(cause) && error.contains("etcdctl snapshot save"), "{error}");
+        }
+    }
+}

@@ -1,0 +1,75 @@
+//! What a restore does to revisions: whether they can be bumped, and what watchers see if they are not.
+
+use crate::knowledge::{Feature, Knowledge};
+use crate::plan::findings::{Findings, Words};
+use crate::plan::model::RestoreSource;
+use crate::plan::restore::RestoreInput;
+use crate::units::{Revision, Version};
+
+/// Bumps are recommended in multiples of this. It covers a week at 1,500 writes a second.
+const BUMP_UNIT: u64 = 1_000_000_000;
+
+/// Refuses a bump that the restore cannot perform.
+pub(super) fn check_bump(from: &RestoreInput<'_>, findings: &mut Findings) {
+    let (knowledge, to) = (from.input.knowledge, &from.input.cluster.version);
+    if from.backup.bump_revision.is_none() {
+        return;
+    }
+    let Some((seen, fix)) = bump_obstacle(from.backup, knowledge, to) else { return };
+    let must = "-bump-revision needs a restore tool that has --bump-revision and --mark-compacted".to_owned();
+    let fix = format!("{fix}, or restore without -bump-revision and restart every client that watches keys");
+    findings.refuse("bump-revision-supported", None, Words { seen, must, fix }, None);
+}
+
+/// Why this backup cannot be restored to `to` with a bump, and what would allow it.
+fn bump_obstacle(backup: &RestoreSource, knowledge: &Knowledge, to: &Version) -> Option<(String, String)> {
+    if backup.v3.is_none() {
+        return Some((
+            format!("the backup {} holds only v2 keys, which have no revision", backup.id),
+            "choose a backup of v3 keys".to_owned(),
+        ));
+    }
+    if !knowledge.features(to).has(Feature::BumpRevision) {
+        let versions = knowledge.versions_with(Feature::BumpRevision).map(ToString::to_string).unwrap_or_default();
+        return Some((format!("etcd {to} cannot bump revisions"), format!("declare a version that can ({versions})")));
+    }
+    backup.v2.is_some().then(|| {
+        (
+            format!("the backup {} holds v2 keys, and such a backup is not restored by `snapshot restore`", backup.id),
+            format!("restore only the v3 keys by passing {}", backup.path.join("snapshot.db").display()),
+        )
+    })
+}
+
+/// Warns if revisions will go back. `live` is the cluster's revision now. The bump of a resumed restore is settled, so no
+/// other is recommended for it.
+pub(super) fn warn(from: &RestoreInput<'_>, live: Option<Revision>, resumed: bool, findings: &mut Findings) {
+    let (backup, to) = (from.backup, &from.input.cluster.version);
+    let Some(v3) = &backup.v3 else { return };
+    let behind = live.map_or(0, |live| live.0.saturating_sub(v3.revision.0));
+    let recommended = (behind.saturating_add(BUMP_UNIT / 2) / BUMP_UNIT + 1).saturating_mul(BUMP_UNIT);
+    let obstacle = bump_obstacle(backup, from.input.knowledge, to);
+    let text = match (backup.bump_revision, obstacle) {
+        (Some(bump), _) if resumed || bump > behind => return,
+        (Some(bump), _) => format!(
+            "the cluster is {behind} revisions ahead of the backup, so a bump of {bump} is too small: use \
+             -bump-revision={recommended}"
+        ),
+        (None, None) if !resumed && v3.kubernetes => format!(
+            "the keys look like Kubernetes', whose controllers keep stale caches when revisions go back. Recommended: \
+             restore with -bump-revision={recommended}"
+        ),
+        (None, None) if !resumed => format!(
+            "watchers see revisions go back: restart clients that cache keys, or restore with -bump-revision={recommended}"
+        ),
+        (None, obstacle) if v3.kubernetes => format!(
+            "the keys look like Kubernetes', whose controllers keep stale caches when revisions go back: restart the API \
+             servers, controllers and kubelets after the restore{}",
+            obstacle.map(|(why, _)| format!(" ({why})")).unwrap_or_default()
+        ),
+        (None, _) => {
+            "clients connect anew, and watchers see revisions go back; restart watchers that keep caches".to_owned()
+        }
+    };
+    findings.warn("revisions-go-back", None, text, None);
+}
