@@ -362,6 +362,7 @@ impl Answer {
             "unit" => self.unit.get_or_insert_default().properties = systemd::Properties::parse(&text()),
             "exec" => self.unit.get_or_insert_default().exec = systemd::exec_of_busctl(&text()),
             "variables" => self.unit.get_or_insert_default().variables = systemd::variables(&text()),
+            "bus-variables" => self.unit.get_or_insert_default().variables = systemd::variables_of_busctl(&text()),
             "unit-file" => {
                 self.unit.get_or_insert_default().files.push((record.text.clone(), record.blob.clone()));
             }

@@ -80,7 +80,11 @@ pub fn unit([properties, exec, variables, file]: [&str; 4]) {
     let properties = systemd::Properties::parse(properties);
     let (facts, files) = (properties.facts(None), properties.environment_files());
     assert!(facts.main_pid != Some(0) && files.len() < 100_000);
-    let environment = systemd::merged([systemd::variables(variables), systemd::environment_file(file)]);
+    let environment = systemd::merged([
+        systemd::variables(variables),
+        systemd::variables_of_busctl(variables),
+        super::environment_file::variables(file),
+    ]);
     for (place, (name, _)) in environment.iter().enumerate() {
         assert!(!environment[..place].iter().any(|(other, _)| other == name), "{name:?} twice");
     }

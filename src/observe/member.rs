@@ -9,7 +9,7 @@ use crate::knowledge::Knowledge;
 use crate::observe::answer::{Answer, Process};
 use crate::observe::inventory::{OptionFact, OptionSource};
 use crate::observe::options::Sources;
-use crate::observe::{config_file, systemd};
+use crate::observe::{config_file, environment_file, specifiers, systemd};
 use crate::spec::model::{Member, Ownership, Runtime};
 use crate::units::{Version, absolute};
 
@@ -169,12 +169,13 @@ fn find_unit(answer: &Answer) -> Setup {
         setup.base = dir.to_owned();
     }
     let files = setup.environment_files.iter().filter_map(|path| answer.file("env", path));
-    let files = files.map(|file| systemd::environment_file(&String::from_utf8_lossy(&file.content)));
+    let files = files.map(|file| environment_file::variables(&String::from_utf8_lossy(&file.content)));
     let environment = systemd::merged(std::iter::once(unit.variables.clone()).chain(files));
 
     let main_pid: Option<u32> = properties.get("MainPID").parse().ok().filter(|&pid| pid != 0);
     let process = process_of_unit(answer, main_pid, properties.get("Id"), &mut setup.notes);
     let exec = unit.exec.clone().or_else(|| properties.exec_start());
+    let exec = exec.map(|exec| specifiers::expand(exec, properties));
     let exec = exec.map(|exec| exec.behind_shell().unwrap_or(exec));
     let exec = exec.filter(|exec| is_etcd(answer, &exec.path, process));
     setup.next = exec.as_ref().map(|exec| Sources {

@@ -12,6 +12,7 @@ mod access;
 mod answer;
 mod certificates;
 pub(crate) mod config_file;
+pub(crate) mod environment_file;
 mod etcd_answers;
 mod facts;
 #[cfg(any(test, feature = "fuzz"))]
@@ -32,6 +33,7 @@ mod records;
 mod restart;
 mod seen_files;
 pub mod settings;
+mod specifiers;
 pub(crate) mod systemd;
 mod text;
 pub mod v2_left;

@@ -125,40 +125,66 @@ consider_config() {
 
 # Variables of a file or list, one a line, without those that are nobody's business: $1 holds further names.
 ours() {
-    grep -aE "^[[:space:]]*(export[[:space:]]+)?(ETCD_[A-Za-z0-9_]*$1)=" | grep -aviE '^[^=]*(PASSWORD|SECRET)[^=]*='
+    grep -aE "^(ETCD_[A-Za-z0-9_]*$1)=" | grep -aviE '^[^=]*(PASSWORD|SECRET)[^=]*='
 }
 
-# One line for each variable, as systemd reads an environment file: lines that end in a backslash go on, and so does what is in
-# quotes, whose line breaks become \001 here.
-joined() {
-    sed -e ':again' -e '/\\$/N; s/\\\n//; t again' | if command -v awk >/dev/null 2>&1; then
-        awk '
-            function in_quotes(text, place, sign, quote) {
-                quote = ""
-                for (place = index(text, "=") + 1; place <= length(text); place++) {
-                    sign = substr(text, place, 1)
-                    if (sign == "\\" && quote != "\047") place++
-                    else if (quote == "" && (sign == "\"" || sign == "\047")) quote = sign
-                    else if (sign == quote) quote = ""
-                }
-                return quote != ""
-            }
-            {
-                line = begun ? held "\001" $0 : $0
-                begun = line !~ /^[ \t]*[#;]/ && line ~ /=/ && in_quotes(line)
-                held = line
-                if (!begun) print line
-            }
-            END { if (begun) print held }'
-    else
-        cat
-    fi
+# Sets $systemd_version, once. An unknown version is treated as a current one.
+find_systemd_version() {
+    [ -z "$systemd_version" ] || return 0
+    systemd_version=$(systemctl --version 2>/dev/null)
+    systemd_version=${systemd_version#systemd }
+    systemd_version=${systemd_version%%[!0-9]*}
+    systemd_version=${systemd_version:-999}
+}
+
+# Parses an environment file by systemd's grammar and prints one NAME="value" line for each assignment, with \001 for a line break.
+# That is done here so that variables which are not etcd's never leave the host. Versions differ only in backslashes: before 241 one
+# escapes any character in both kinds of quotes, and before 254 one at the end of a comment continues the comment.
+assignments() { # FILE
+    ! grep -aqsF "\\" "$1" || find_systemd_version
+    head -c "$most" "$1" 2>/dev/null | awk -v version="${systemd_version:-999}" '
+        function add(c) { value = value blanks (c == "\"" || c == "\\" ? "\\" c : c == "\n" ? "\001" : c); blanks = "" }
+        function finish() {
+            sub(/[ \t]+$/, "", key)
+            if (key ~ /^[A-Za-z_][A-Za-z0-9_]*$/) print key "=\"" value "\""
+            state = ""
+        }
+        function step(c, ends, blank) {
+            ends = c == "\n" || c == "\r"
+            blank = c == " " || c == "\t"
+            if (escaped) {
+                escaped = 0
+                if (state == "comment") { if (ends && version >= 254) state = "" }
+                else if (state == "\"" && version >= 241) { if (c != "\n") { if (!index("\"\\`$", c)) add("\\"); add(c) } }
+                else if (!ends) add(c)
+            } else if (state == "") {
+                if (c == "#" || c == ";") state = "comment"
+                else if (!ends && !blank) { state = "key"; key = c; value = blanks = "" }
+            } else if (state == "key") {
+                if (ends) state = ""
+                else if (c == "=") state = "start"
+                else key = key c
+            } else if (state == "comment") {
+                if (ends) state = ""
+                else escaped = c == "\\"
+            } else if (state == "\"" || state == "\047") {
+                if (c == state) state = "start"
+                else if (c == "\\" && (state == "\"" || version < 241)) escaped = 1
+                else add(c)
+            } else if (ends) finish()
+            else if (blank) { if (state == "bare") blanks = blanks c }
+            else if (state == "start" && (c == "\"" || c == "\047")) state = c
+            else if (c == "\\") { state = "bare"; escaped = 1; add("") }
+            else { state = "bare"; add(c) }
+        }
+        { line = $0 "\n"; size = length(line); for (at = 1; at <= size; at++) step(substr(line, at, 1)) }
+        END { if (state != "" && state != "key" && state != "comment") finish() }'
 }
 
 # only_ours FILE: whether an environment file holds comments and variables of etcd and Go alone, and no secret.
 only_ours() {
     ! grep -aqiE 'password|secret' "$1" 2>/dev/null &&
-        ! grep -aqvE "^[[:space:]]*([#;].*|(ETCD[A-Z]*_[A-Za-z0-9_]*|GO[A-Z]+$names)=.*)?\$" "$1" 2>/dev/null
+        ! grep -aqvE "^[[:space:]]*([#;].*|(ETCD[A-Z]*_[A-Za-z0-9_]*|GO[A-Z]+$names)[[:space:]]*=.*)?\$" "$1" 2>/dev/null
 }
 
 encode() {
@@ -470,6 +496,36 @@ find_unread_drop_ins() {
     set -f
 }
 
+# Before version 233, systemd expands the specifiers in a command when it runs the command, and shows them unexpanded. This adds the
+# values that do not follow from the unit's name to $told.
+find_specifiers() {
+    find_systemd_version
+    [ "$systemd_version" -lt 233 ] || return 0
+    told="${told}Specifier=H $hostname${nl}Specifier=v $(uname -r)$nl"
+    told="${told}Specifier=m $(head -n 1 /etc/machine-id 2>/dev/null)$nl"
+    told="${told}Specifier=h $(getent passwd "${account:-root}" 2>/dev/null | cut -d : -f 6)$nl"
+}
+
+# The unit's own variables, one a line. Older versions of systemctl print a value that has a space without quotes, with \x20, or as
+# [unprintable], so its output is used only where the bus cannot be reached.
+tell_variables() {
+    listed=$(busctl --no-pager get-property org.freedesktop.systemd1 "$object" org.freedesktop.systemd1.Service Environment 2>/dev/null)
+    case $listed in
+        'as '*)
+            printf '%s\n' "$listed" | grep -aoE '"([^"\\]|\\.)*"' | sed 's/^"//' | ours "$names" | encode bus-variables
+            return 0
+            ;;
+    esac
+    printf '%s' "$environment" |
+        awk '{ out = ""; quoted = 0; n = length($0)
+               for (i = 1; i <= n; i++) { c = substr($0, i, 1)
+                   if (c == "\\" && quoted) { i++; out = out substr($0, i, 1) }
+                   else if (c == "\"") quoted = !quoted
+                   else if (c == " " && !quoted) { print out; out = "" }
+                   else out = out c }
+               print out }' | ours "$names" | encode variables
+}
+
 tell_unit() {
     command -v systemctl >/dev/null 2>&1 || return 0
     show=$(systemctl show --no-pager -p Id -p LoadState -p ActiveState -p SubState -p UnitFileState -p MainPID \
@@ -545,6 +601,7 @@ tell_unit() {
     done
     [ -z "$hanging" ] || find_along "$hanging"
     [ -z "$files" ] || find_unread_drop_ins
+    case $exec_words in *%*) find_specifiers ;; esac
     tell_text unit "$told"
     unit_files=$files
     for file in $files; do
@@ -557,17 +614,7 @@ tell_unit() {
     if [ "$running_words" != "$exec_words" ] && command -v busctl >/dev/null 2>&1; then
         tell_text exec "$(busctl --no-pager get-property org.freedesktop.systemd1 "$object" org.freedesktop.systemd1.Service ExecStart 2>/dev/null)"
     fi
-    # One variable a line; of a value with spaces, systemctl puts quotes around the whole.
-    if [ -n "$environment" ]; then
-        printf '%s' "$environment" |
-            awk '{ out = ""; quoted = 0; n = length($0)
-                   for (i = 1; i <= n; i++) { c = substr($0, i, 1)
-                       if (c == "\\" && quoted) { i++; out = out substr($0, i, 1) }
-                       else if (c == "\"") quoted = !quoted
-                       else if (c == " " && !quoted) { print out; out = "" }
-                       else out = out c }
-                   print out }' | ours "$names" | encode variables
-    fi
+    [ -z "$environment" ] || tell_variables
 }
 
 # --- the process runtime
@@ -910,7 +957,9 @@ tell_file() {
     case $1 in
         cert) head -c "$most" "$2" 2>/dev/null | sed -n '/-----BEGIN CERTIFICATE-----/,/-----END CERTIFICATE-----/p' | encode content ;;
         env)
-            head -c "$most" "$2" 2>/dev/null | joined | ours "$names" | encode content
+            words=$(assignments "$2" | ours "$names")
+            printf '%s\n' "$words" | encode content
+            consider_variables "$base"
             only_ours "$2" && head -c "$most" "$2" 2>/dev/null | encode whole
             ;;
         *) head -c "$most" "$2" 2>/dev/null | encode content ;;
@@ -1110,8 +1159,8 @@ tell_end_of_process() {
 
 tell_end_of_unit() {
     command -v systemctl >/dev/null 2>&1 || return 0
-    said=$(systemctl show --no-pager -p Result -p ExecMainCode -p ExecMainStatus -p InvocationID -- "$name" 2>/dev/null)
-    how='' status='' start=''
+    said=$(systemctl show --no-pager -p Result -p ExecMainCode -p ExecMainStatus -p InvocationID -p ExecMainPID -p Id -- "$name" 2>/dev/null)
+    how='' status='' start='' last_pid='' unit_id=''
     for line in $said; do
         case $line in
             Result=oom-kill) how=memory ;;
@@ -1120,15 +1169,18 @@ tell_end_of_unit() {
             ExecMainCode=[23]) how=${how:-signal} ;;
             ExecMainStatus=*) status=${line#*=} ;;
             InvocationID=*) start=${line#*=} ;;
+            ExecMainPID=*) last_pid=${line#*=} ;;
+            Id=*) unit_id=${line#*=} ;;
         esac
     done
     [ -n "$how" ] || return 0
     tell ended "$how" "$status"
     [ "$how" = status ] && [ "$status" != 0 ] || return 0
     # What it logged since that start. It begins at the end of the journal; where that is damaged, it may take long.
-    if [ -n "$start" ] && command -v timeout >/dev/null 2>&1; then
-        timeout 2 journalctl -q --no-pager -o cat -n 300 "_SYSTEMD_INVOCATION_ID=$start" 2>/dev/null | last_words yes
-    fi
+    command -v timeout >/dev/null 2>&1 || return 0
+    # Invocation IDs came with systemd 232.
+    if [ -n "$start" ]; then set -- "_SYSTEMD_INVOCATION_ID=$start"; else set -- -b "_SYSTEMD_UNIT=$unit_id" "_PID=$last_pid"; fi
+    timeout 2 journalctl -q --no-pager -o cat -n 300 "$@" 2>/dev/null | last_words yes
 }
 
 # Who holds the lock: only while somebody lives who does. Where there is no flock(1), nobody can tell.
@@ -1231,11 +1283,6 @@ answer_wanted() {
                     tell_file config "${item#*=}"
                     consider_config "${item#*=}" "$base"
                     ;;
-                env=*)
-                    tell_file env "${item#*=}"
-                    words=$(grep -aE '^[[:space:]]*ETCD_' "${item#*=}" 2>/dev/null | head -c "$most" | tr -d '\r')
-                    consider_variables "$base"
-                    ;;
                 *) tell_file "${item%%=*}" "${item#*=}" ;;
             esac
             answered=$answered$item$nl
@@ -1256,7 +1303,7 @@ main() {
     set -f
     nonce=$1 mode=$2 name=$3 object=$4 dir=$5 store=$6 lock=''
     shift 6
-    wanted='' wanted_count=0 main_pid='' file_pid='' base='' names='' unit_files=''
+    wanted='' wanted_count=0 main_pid='' file_pid='' base='' names='' unit_files='' systemd_version=''
     running='' running_words='' spaces=''
     digested='' digested_inodes='' asked='' measured='' goarch='' known_digests='' known_versions=''
     account='' account_group='' account_groups='' account_ids='' gid=''

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
 use super::answer::Answer;
+use super::environment_file;
 use super::inventory::Device;
 use super::probe::SCRIPT;
 use super::real_tests::spawn;
@@ -336,6 +337,60 @@ fn sees_a_unit_and_leaves_other_secrets_where_they_are() {
         assert!(String::from_utf8_lossy(&certificate.content).contains("QUJD"), "{shell:?}");
         assert!(answer.binaries.contains_key(&program.display().to_string()), "{shell:?}");
         assert!(!format!("{answer:?}").contains("hush"), "{shell:?}: {answer:?}");
+    }
+}
+
+/// The variables that the probe finds in an environment file on a host with this version of systemd.
+fn environment_on(version: u32, text: &str) -> Vec<(String, String)> {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("etcd.conf").display().to_string();
+    write(path.clone().into(), text);
+    executable(dir.path().join("systemctl"), &format!("#!/bin/sh\necho 'systemd {version} ({version}-1)'\n"));
+    let found = shells().into_iter().map(|shell| {
+        let answer = probe(&shell, dir.path(), &["look", "-", "-", "-", "-", &format!("env={path}")]);
+        environment_file::variables(&String::from_utf8_lossy(&answer.file("env", &path).unwrap().content))
+    });
+    found.reduce(|first, other| (first == other).then_some(first).expect("all shells agree")).unwrap()
+}
+
+#[test]
+fn parses_an_environment_file_as_the_systemd_of_the_host_does() {
+    use environment_file::tests::{EXPECTED, SAMPLE};
+    assert_eq!(environment_on(252, SAMPLE), EXPECTED.map(|(name, value)| (name.to_owned(), value.to_owned())));
+    let values = |version| -> Vec<String> {
+        let text = "ETCD_A='a\\b'\nETCD_B=\"a\\b\"\n# continued \\\nETCD_C=c\n";
+        environment_on(version, text).into_iter().map(|(_, value)| value).collect()
+    };
+    assert_eq!(values(219), ["ab", "ab"]);
+    assert_eq!(values(252), ["a\\b", "a\\b"]);
+    assert_eq!(values(254), ["a\\b", "a\\b", "c"]);
+}
+
+#[test]
+fn reads_variables_with_spaces_from_the_bus() {
+    let dir = tempfile::tempdir().unwrap();
+    let show = "Id=etcd.service\nExecStart={ path=/e ; argv[]=/e $OPTS ; ignore_errors=no }\nEnvironment=[unprintable] TOKEN=hush";
+    executable(dir.path().join("systemctl"), &format!("#!/bin/sh\necho '{show}'\n"));
+    let listed = r#"as 3 "OPTS=--name \"m 1\"" "TOKEN=hush ETCD_NO=hush" "ETCD_A=x""#;
+    executable(dir.path().join("busctl"), &format!("#!/bin/sh\nprintf '%s\\n' '{listed}'\n"));
+    for shell in shells() {
+        let answer = probe(&shell, dir.path(), &["systemd", "etcd.service", "/o", "-", "/nowhere"]);
+        let expected = [("OPTS", "--name \"m 1\""), ("ETCD_A", "x")].map(|(a, b)| (a.to_owned(), b.to_owned()));
+        assert_eq!(answer.unit.unwrap().variables, expected, "{shell:?}");
+    }
+}
+
+#[test]
+fn expands_specifiers_only_where_systemd_has_not() {
+    let dir = tempfile::tempdir().unwrap();
+    let show = "Id=etcd@m1.service\nExecStart={ path=/e ; argv[]=/e %i %H ; ignore_errors=no }";
+    let hostname = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap();
+    executable(dir.path().join("busctl"), "#!/bin/sh\nexit 1\n");
+    for (version, expected) in [(232, ["m1", hostname.trim()]), (233, ["%i", "%H"])] {
+        let systemctl = format!("#!/bin/sh\nif [ $1 = show ]; then echo '{show}'; else echo systemd {version}; fi\n");
+        executable(dir.path().join("systemctl"), &systemctl);
+        let unit = probe(&["sh"], dir.path(), &["systemd", "etcd@m1.service", "/o", "-", "/nowhere"]).unit.unwrap();
+        assert_eq!(super::specifiers::expand(unit.properties.exec_start().unwrap(), &unit.properties).args, expected);
     }
 }
 

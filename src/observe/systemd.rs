@@ -2,6 +2,7 @@
 //! and environment that it would start the member with. Pure functions.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 use crate::observe::inventory::UnitFacts;
 use crate::units::Sha256;
@@ -31,7 +32,7 @@ impl Properties {
         self.0.get(name).and_then(|values| values.first()).map_or("", String::as_str)
     }
 
-    fn all(&self, name: &str) -> &[String] {
+    pub fn all(&self, name: &str) -> &[String] {
         self.0.get(name).map_or(&[], Vec::as_slice)
     }
 
@@ -69,7 +70,8 @@ impl Properties {
             Some(at) => value[..at].to_owned(),
             None => value.clone(),
         };
-        self.all("EnvironmentFiles").iter().map(without_flags).collect()
+        // Up to systemd 237, systemctl prints the name in the singular.
+        self.all("EnvironmentFiles").iter().chain(self.all("EnvironmentFile")).map(without_flags).collect()
     }
 
     /// The command of `ExecStart`, where `busctl` could not be asked. Arguments that hold spaces cannot be told from
@@ -91,22 +93,56 @@ impl Exec {
         if !is_shell || option != "-c" {
             return None;
         }
-        let sets_variable = |word: &String| word.split_once('=').is_some_and(|(name, _)| is_variable(name));
-        let mut words = split_words(text).into_iter().skip_while(|word| sets_variable(word) || word == "exec");
-        let path = words.next().filter(|path| path.starts_with('/'))?;
-        let args: Vec<String> = words.map(|word| braced(&word)).collect();
+        let mut words = shell_words(text)?.into_iter().map(|at| &text[at]).skip_while(|word| is_shell_prefix(word));
+        let path = words.next().map(|word| split_words(word).concat()).filter(|path| path.starts_with('/'))?;
+        let args: Vec<String> = words.map(as_systemd_word).collect();
         let is_plain = |word: &String| !word.contains([';', '|', '&', '<', '>', '(', ')', '`', '\n']);
         (is_plain(&path) && args.iter().all(is_plain)).then_some(Self { path, args })
     }
 }
 
-/// `$X` within a word as systemd writes it: to a shell it is the same as `${X}`.
-fn braced(word: &str) -> String {
+/// The words of a shell command, with their quotes. `None` if a quote or parenthesis is not closed.
+pub fn shell_words(text: &str) -> Option<Vec<Range<usize>>> {
+    let (mut words, mut start) = (Vec::new(), None);
+    let (mut quote, mut depth) = (None, 0usize);
+    for (at, character) in text.char_indices() {
+        match (quote, character) {
+            (None, ' ' | '\t') if depth == 0 => {
+                words.extend(start.take().map(|start| start..at));
+                continue;
+            }
+            (None, '"' | '\'') => quote = Some(character),
+            (Some(open), _) if open == character => quote = None,
+            (None, '(') => depth += 1,
+            (None, ')') => depth = depth.checked_sub(1)?,
+            _ => {}
+        }
+        start.get_or_insert(at);
+    }
+    words.extend(start.map(|start| start..text.len()));
+    (quote.is_none() && depth == 0).then_some(words)
+}
+
+/// Whether a word of a shell command can precede the program: an assignment, or `exec`.
+pub fn is_shell_prefix(word: &str) -> bool {
+    word == "exec" || word.split_once('=').is_some_and(|(name, _)| is_variable(name))
+}
+
+/// The variable of a shell word that is only `$X` or `${X}`, without quotes. The shell splits its value into words.
+pub fn split_variable(word: &str) -> Option<&str> {
+    let name = word.strip_prefix('$')?;
+    Some(name.strip_prefix('{').and_then(|name| name.strip_suffix('}')).unwrap_or(name))
+        .filter(|name| is_variable(name))
+}
+
+/// A shell word in the notation of [`expanded`]: `$X` is split into words, and `${X}` is not.
+fn as_systemd_word(word: &str) -> String {
+    if let Some(name) = split_variable(word) {
+        return format!("${name}");
+    }
+    let word = split_words(word).concat();
     let mut parts = word.split('$');
     let first = parts.next().unwrap_or_default();
-    if first.is_empty() && word.strip_prefix('$').is_some_and(is_variable) {
-        return word.to_owned();
-    }
     let brace = |part: &str| {
         let end = part.find(|c: char| !c.is_ascii_alphanumeric() && c != '_').unwrap_or(part.len());
         let (name, rest) = part.split_at(end);
@@ -215,28 +251,14 @@ pub fn variables(text: &str) -> Vec<(String, String)> {
         .collect()
 }
 
-/// An `EnvironmentFile`, by systemd's rules: `NAME=value`, comments by `#` and `;`, quotes of both kinds, backslashes.
-/// Only what the probe lets through comes here: `ETCD_…`, and what the unit puts on the command line.
-pub fn environment_file(text: &str) -> Vec<(String, String)> {
-    let mut variables = Vec::new();
-    for line in text.lines() {
-        let line = line.trim_start();
-        if line.starts_with(['#', ';']) {
-            continue;
-        }
-        let Some((name, value)) = line.split_once('=') else { continue };
-        let name = name.trim();
-        // A shell's `export` is not known to systemd: it ignores such a line.
-        if name.is_empty() || !name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_') {
-            continue;
-        }
-        variables.push((name.to_owned(), unquoted(value.trim()).replace(LINE_BREAK, "\n")));
-    }
-    variables
+/// The same from `busctl`: each line is a C string without its opening quote.
+pub fn variables_of_busctl(text: &str) -> Vec<(String, String)> {
+    let variable = |line: &str| {
+        let (assignment, _) = c_string(line)?;
+        assignment.split_once('=').map(|(name, value)| (name.to_owned(), value.to_owned()))
+    };
+    text.lines().filter_map(variable).collect()
 }
-
-/// How the probe passes on a line break that is in quotes.
-const LINE_BREAK: char = '\u{1}';
 
 /// What is in quotes without them, and what a backslash escapes without that.
 pub fn unquoted(value: &str) -> String {
@@ -287,7 +309,7 @@ pub fn expanded(args: &[String], environment: &[(String, String)]) -> Vec<String
     out
 }
 
-fn is_variable(name: &str) -> bool {
+pub fn is_variable(name: &str) -> bool {
     name.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_')
         && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
 }
@@ -418,25 +440,19 @@ mod tests {
     }
 
     #[test]
-    fn what_is_in_quotes_may_span_lines() {
-        let variables = environment_file("DAEMON_ARGS=\"--a=1\u{1}--b=2\"\nETCD_NAME=m1");
-        assert_eq!(variables[0].1, "--a=1\n--b=2");
-        assert_eq!(expanded(&["$DAEMON_ARGS".to_owned()], &variables), ["--a=1", "--b=2"]);
+    fn a_shell_splits_a_variable_only_outside_quotes() {
+        let text = r#"GOMAXPROCS=$(nproc --all) exec /usr/bin/etcd ${OPTS} ${UNSET} --name "$NAME""#;
+        let exec = Exec { path: "/bin/sh".to_owned(), args: strings(&["-c", text]) }.behind_shell().unwrap();
+        let environment = variables("OPTS=--debug --pprof\nNAME=m 1\n");
+        assert_eq!(expanded(&exec.args, &environment), ["--debug", "--pprof", "--name", "m 1"]);
     }
 
     #[test]
-    fn reads_an_environment_file_as_systemd_does() {
-        let text = "# comment\n; too\nETCD_NAME=m1\n ETCD_DATA_DIR=\"/var/lib/etcd\"\nETCD_A='x y'\nETCD_B=\"a\\\"b\"\nETCD_C=a\\ b\n\
-                    export ETCD_D=1\nETCD_NAME=m2\n";
-        let variables = merged([environment_file(text)]);
-        let expected = [
-            ("ETCD_NAME", "m2"),
-            ("ETCD_DATA_DIR", "/var/lib/etcd"),
-            ("ETCD_A", "x y"),
-            ("ETCD_B", "a\"b"),
-            ("ETCD_C", "a b"),
-        ];
-        assert_eq!(variables, expected.map(|(name, value)| (name.to_owned(), value.to_owned())));
+    fn reads_the_properties_of_systemd_219() {
+        let properties =
+            Properties::parse(&SHOW.replace("EnvironmentFiles=", "EnvironmentFile=").replace("1min 30s", "0"));
+        assert_eq!(properties.environment_files(), ["/etc/default/etcd", "/etc/etcd/more"]);
+        assert_eq!(properties.facts(None).timeout_stop_us, None, "0 disables the timeout");
     }
 
     #[test]
@@ -459,7 +475,7 @@ mod tests {
             let properties = Properties::parse(&text);
             let _ = (properties.facts(None), properties.exec_start(), properties.environment_files());
             let _ = exec_of_busctl(&format!("a(sasbttttuii) 1 {text}"));
-            let variables = merged([environment_file(&text), variables(&text)]);
+            let variables = merged([variables_of_busctl(&text), variables(&text)]);
             let _ = expanded(&[text.clone(), text], &variables);
         }
     }

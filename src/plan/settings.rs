@@ -158,7 +158,7 @@ pub fn to_start(
     let mut set = above.map(|rung| to_bear(rung, version, knowledge)).unwrap_or_default();
     // Only a cluster that has come down needs it: then this member had it, or others have.
     set.retain(|option, _| {
-        back.iter().flat_map(SettingsChange::diff).any(|line| line.contains(option))
+        back.iter().flat_map(SettingsChange::diff).any(|line| line.to_lowercase().replace('_', "-").contains(option))
             || survey.members.iter().filter_map(Surveyed::facts).any(|facts| facts.option(option).is_some())
     });
     let fitted = rewrite(&at_start(member.facts()?), (None, version), &Wanted { set, ..Wanted::default() }, knowledge);
@@ -266,6 +266,8 @@ pub fn with_written_before(
 
 /// The name of a file that is kept, beside the binary that it belonged to.
 pub fn kept_name(member: &MemberName, edit: &FileEdit) -> String {
-    let digest: String = edit.before.to_string().chars().take(16).collect();
+    // New drop-ins were all empty before, so only their paths tell them apart.
+    let identity = if edit.before == Sha256::of(b"") { Sha256::of(edit.path.as_bytes()) } else { edit.before };
+    let digest: String = identity.to_string().chars().take(16).collect();
     format!("settings.{member}.{digest}")
 }

@@ -5,7 +5,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::observe::systemd;
+use crate::observe::environment_file::{Assignment, assignments};
+use crate::settings::unit::{self, Piece, is_safe};
 
 /// Why a file is not edited.
 const NOT_PLAIN: &str = "it is written in a way that quorate does not edit (one NAME=value on a line of its own)";
@@ -24,44 +25,31 @@ pub struct Variable {
 pub type Changes = BTreeMap<usize, Vec<(String, String)>>;
 
 impl Variable {
-    /// The words that a unit makes of it on a command line. `None` where some of them are quoted.
-    pub fn words(&self) -> Option<Vec<String>> {
-        let is_plain = !self.value.contains(['"', '\'', '\\']);
-        is_plain.then(|| self.value.split_whitespace().map(str::to_owned).collect())
+    /// The words that a unit makes of it on a command line. `None` if it has escapes, which versions of systemd read differently.
+    pub fn words(&self) -> Option<Vec<Piece>> {
+        (!self.value.contains('\\')).then(|| unit::words(&self.value, 0))
     }
 }
 
 /// The variables of a file, in its order. `Err`: why it is not edited.
 pub fn variables(text: &str) -> Result<Vec<Variable>, String> {
-    // What goes on over the end of a line begins with one of these.
-    let goes_on = |line: &str| line.trim_end().ends_with('\\') || (!is_comment(line) && has_open_quote(line));
-    if text.contains('\r') || text.lines().any(goes_on) {
+    let found = assignments(text);
+    let spans_lines = |assignment: &Assignment| text[assignment.at.clone()].contains('\n');
+    if text.contains('\r') || text.lines().any(|line| line.trim_end().ends_with('\\')) || found.iter().any(spans_lines)
+    {
         return Err(NOT_PLAIN.to_owned());
     }
-    let of_line = |(place, text): (usize, &str)| {
-        let [(name, value)] = <[_; 1]>::try_from(systemd::environment_file(text)).ok()?;
-        Some(Variable { name, value, place })
-    };
-    Ok(text.lines().enumerate().filter_map(of_line).collect())
+    let variable =
+        |Assignment { name, value, at }| Variable { name, value, place: text[..at.start].matches('\n').count() };
+    Ok(found.into_iter().map(variable).collect())
 }
 
-fn is_comment(line: &str) -> bool {
-    line.trim_start().starts_with(['#', ';'])
-}
-
-fn has_open_quote(line: &str) -> bool {
-    let mut quote = None;
-    let mut escaped = false;
-    for character in line.chars() {
-        match (quote, character) {
-            _ if escaped => escaped = false,
-            (None | Some('"'), '\\') => escaped = true,
-            (None, '"' | '\'') => quote = Some(character),
-            (Some(open), _) if character == open => quote = None,
-            _ => {}
-        }
-    }
-    quote.is_some()
+/// The file with one more variable at its end.
+pub fn with_another(text: &str, name: &str, value: &str) -> Result<String, String> {
+    let line_break = if text.is_empty() || text.ends_with('\n') { "" } else { "\n" };
+    let text = format!("{text}{line_break}{name}={}\n", quoted(name, value)?);
+    let is_set = variables(&text)?.last().is_some_and(|last| last.name == name && last.value == value);
+    if is_set { Ok(text) } else { Err(NOT_PLAIN.to_owned()) }
 }
 
 /// The file after it. Where a variable goes, its line does.
@@ -78,7 +66,7 @@ pub fn edited(text: &str, changes: &Changes) -> Result<String, String> {
             // What keeps its value keeps the way in which it is written, and what is beside it.
             out.push(match *value == variable.value {
                 true => old.replacen(&variable.name, name, 1),
-                false => format!("{name}={}", written(name, value)?),
+                false => format!("{name}={}", quoted(name, value)?),
             });
         }
     }
@@ -91,15 +79,14 @@ pub fn edited(text: &str, changes: &Changes) -> Result<String, String> {
     if is.eq(wanted) { Ok(text) } else { Err(NOT_PLAIN.to_owned()) }
 }
 
-fn written(name: &str, value: &str) -> Result<String, String> {
-    Ok(if needs_quotes(name, value)? { format!("\"{value}\"") } else { value.to_owned() })
-}
-
-/// Whether a value has to stand in quotes. `Err`: why it is not written at all.
-pub fn needs_quotes(name: &str, value: &str) -> Result<bool, String> {
-    let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_.,:/=@+".contains(c);
-    if !value.chars().all(|c| is_plain(c) || c == ' ') {
+/// A value or an assignment of the variable `name`, in quotes if it needs them. `Err`: why it is not written at all.
+pub fn quoted(name: &str, text: &str) -> Result<String, String> {
+    if is_safe(text) {
+        return Ok(text.to_owned());
+    }
+    let quote = if text.contains('"') { '\'' } else { '"' };
+    if text.contains(quote) || !is_safe(&text.replace([' ', '"', '\''], "")) {
         return Err(format!("the value of {name} holds characters that quorate does not write"));
     }
-    Ok(!value.chars().all(is_plain))
+    Ok(format!("{quote}{text}{quote}"))
 }

@@ -2,9 +2,9 @@
 //! RHEL 7. An option that is set in two places ends newer versions. The variable is what people edit, so the argument goes.
 
 use std::collections::BTreeSet;
-use std::ops::Range;
 
-use crate::settings::unit::{Command, editable, find, remove};
+use crate::settings::command_line::Word;
+use crate::settings::unit::{Command, changed, plain};
 
 /// The variable that etcd reads an option from.
 pub fn variable(option: &str) -> String {
@@ -18,42 +18,30 @@ pub struct Without {
     pub options: BTreeSet<String>,
 }
 
-/// Takes away the arguments that say what their variables say, of those options that are `twice`. `None`: there are none.
+/// Removes the arguments that repeat their own variables, for the options that are `selected`. `None`: there are none.
 pub fn without(
     files: &[(&str, &str)],
     command: &Command,
-    twice: &dyn Fn(&str) -> bool,
+    selected: &dyn Fn(&str) -> bool,
 ) -> Result<Option<Without>, String> {
-    let (path, before, command) = editable(files, command)?;
-    let tokens = tokens(&before, &command);
-    let (mut gone, mut options) = (vec![false; tokens.len()], BTreeSet::new());
-    for (place, token) in tokens.iter().enumerate() {
-        let word = unquoted(&before[token.clone()]);
+    let words = plain(command);
+    let (mut changes, mut options) = (vec![Word::Stays; words.len()], BTreeSet::new());
+    for (place, word) in words.iter().enumerate() {
         let Some(argument) = word.strip_prefix("--").or_else(|| word.strip_prefix('-')) else { continue };
-        let next = tokens.get(place + 1).map(|next| unquoted(&before[next.clone()]));
-        let (option, value, words) = match argument.split_once('=') {
-            Some((option, value)) => (option, value.to_owned(), 1),
-            None => (argument, next.unwrap_or_default(), 2),
+        let (option, value, count) = match argument.split_once('=') {
+            Some((option, value)) => (option, value, 1),
+            None => (argument, words.get(place + 1).map_or("", String::as_str), 2),
         };
         let name = variable(option);
-        if twice(option) && (value == format!("${{{name}}}") || value == format!("${name}")) {
-            gone[place..place + words].fill(true);
+        if selected(option) && (value == format!("${{{name}}}") || value == format!("${name}")) {
+            changes[place..place + count].fill(Word::Becomes(Vec::new()));
             options.insert(option.to_owned());
         }
     }
     if options.is_empty() {
         return Ok(None);
     }
-    let mut text = before.clone();
-    for token in tokens.iter().zip(&gone).rev().filter(|(_, gone)| **gone).map(|(token, _)| token) {
-        remove(&mut text, token.clone());
-    }
-    // Given out only where it reads as the same command without these.
-    let kept = tokens.iter().zip(&gone).filter(|(_, gone)| !**gone).map(|(token, _)| &before[token.clone()]);
-    let after = find(&[(&path, &text)])?;
-    if !self::tokens(&text, &after).into_iter().map(|token| &text[token]).eq(kept) {
-        return Err("its ExecStart is written in a way that quorate does not edit".to_owned());
-    }
+    let (path, text) = changed(files, command, &changes)?;
     Ok(Some(Without { path, text, options }))
 }
 
@@ -65,25 +53,5 @@ pub fn uses(command: &Command, name: &str) -> bool {
         text.contains(&format!("${{{name}"))
             || text.match_indices(&plain).any(|(at, _)| !goes_on(&text[at + plain.len()..]))
     };
-    command.words.iter().any(|word| is_in(&word.raw))
-}
-
-/// The words that etcd gets: those of the command, or of the text that it gives to a shell.
-fn tokens(text: &str, command: &Command) -> Vec<Range<usize>> {
-    let Some(inner) = command.given_to_shell() else {
-        return command.words.iter().map(|word| word.at.clone()).collect();
-    };
-    let mut found = Vec::new();
-    let mut at = inner.start;
-    for piece in text[inner].split([' ', '\t']) {
-        if !piece.is_empty() {
-            found.push(at..at + piece.len());
-        }
-        at += piece.len() + 1;
-    }
-    found
-}
-
-fn unquoted(word: &str) -> String {
-    word.replace("\\\"", "").replace(['"', '\''], "")
+    command.line.iter().any(|word| is_in(&word.raw))
 }

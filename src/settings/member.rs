@@ -10,8 +10,11 @@ use crate::observe::settings::{FileEdit, MOST_FILES, SettingsChange, SettingsFil
 use crate::settings::decide::{Fate, Question, Setting, by_live_names, decide};
 use crate::settings::environment::{Changes, Variable};
 use crate::settings::from_variables::{self, variable};
-use crate::settings::{command_line, config_file, environment, unit, unit_variables};
+use crate::settings::{command_line, config_file, drop_in, environment, unit, unit_variables};
 use crate::units::Version;
+
+const NOT_READ: &str =
+    "it is set in a file that quorate does not read whole (it holds a secret, or variables of something else)";
 
 /// What a member's settings become.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -66,17 +69,17 @@ pub fn rewrite(
     let mut args = work.arguments();
     let mut entries = work.config_file(runs);
     // First: what is added to the arguments would keep what is in the environment from becoming it.
-    let environment = work.environment(runs, &args);
+    let mut environment = work.environment(runs, &args);
     let in_file = |entries: &Option<Vec<_>>| Some(yaml::options(entries.as_ref()?, Some(to), knowledge));
     for (name, value) in wanted.set.iter().chain(&declared) {
         // What has taken the place of another option counts as well.
         let is_argument = command_line::settings(&args, false, knowledge).iter().any(|setting| setting.name == *name);
-        let is_variable = environment.iter().any(|(set, _)| *set == variable(name));
+        let is_variable = environment.iter().any(|(set, value)| *set == variable(name) && !value.is_empty());
         let is_set = match in_file(&entries) {
             Some(options) => options.iter().any(|set| set.effective && set.name == *name),
             None => facts.option(name).is_some() || (facts.config_file.is_none() && (is_argument || is_variable)),
         };
-        if !is_set {
+        if !is_set && !work.add_as_variable(name, value, &mut environment) {
             work.add(name, value, &mut args, &mut entries);
         }
     }
@@ -90,9 +93,9 @@ pub fn rewrite(
     Rewrite { change: Some(change), after, unfit }
 }
 
-/// A word of a command line, without quotes.
+/// A word of a command line.
 struct Visible {
-    text: String,
+    piece: unit::Piece,
     place: Place,
 }
 
@@ -100,9 +103,12 @@ struct Visible {
 enum Place {
     /// Among the words of the unit.
     Unit(usize),
-    /// In the value of the variable at a place of a file.
-    Variable { file: usize, at: usize },
+    /// In the value of the variable with this name.
+    Variable(String),
 }
+
+/// By the name of a variable, the assignments that replace it.
+type Replacements = BTreeMap<String, Vec<(String, String)>>;
 
 struct Work<'a> {
     facts: &'a MemberFacts,
@@ -121,19 +127,22 @@ struct Work<'a> {
 }
 
 impl Work<'_> {
-    /// Of what is set as an argument and by a variable, the argument goes where it is made of the variable.
+    /// Removes an argument that repeats its own variable, if the version rejects the two together or the option has to change.
     fn free_variables(&mut self) {
         let units = self.of_kind(SettingsKind::Unit);
         let texts = self.paths_and_texts(&units);
         let Ok(command) = unit::find(&texts) else { return };
         // Where it cannot be edited, the variables are refused for being used by it.
-        let Ok(Some(without)) = from_variables::without(&texts, &command, &|option| self.is_twice(option)) else {
-            return;
+        let (settings, fates) = self.decide_arguments();
+        let changes = |name: &str| {
+            self.variable(&variable(name)).is_some()
+                && settings.iter().zip(&fates).any(|(setting, fate)| setting.name == name && fate.changes())
         };
+        let selected = |name: &str| self.is_twice(name) && (self.in_one_place_only() || changes(name));
+        let Ok(Some(without)) = from_variables::without(&texts, &command, &selected) else { return };
         if self.commit_path(without.path, without.text).is_err() {
             return;
         }
-        let settings = command_line::settings(&self.words, false, self.knowledge);
         let is_gone = |setting: &Setting| without.options.contains(&setting.name);
         let fate = |setting: &Setting| if is_gone(setting) { Fate::Becomes(Vec::new()) } else { Fate::Stays };
         let fates: Vec<Fate> = settings.iter().map(fate).collect();
@@ -141,12 +150,12 @@ impl Work<'_> {
         self.freed = without.options;
     }
 
-    /// Whether an option is an argument and a variable, on which the version exits.
+    /// Whether an option is an argument and a variable. With a config file neither counts.
     fn is_twice(&self, name: &str) -> bool {
         let is_hidden = |option: &OptionFact| {
             option.name == name && option.source == OptionSource::Environment && !option.effective
         };
-        self.in_one_place_only()
+        self.facts.config_file.is_none()
             && self.facts.options.iter().any(is_hidden)
             && command_line::settings(&self.words, false, self.knowledge).iter().any(|setting| setting.name == name)
     }
@@ -154,15 +163,14 @@ impl Work<'_> {
     /// Why a variable is not changed, where the command of the unit is made of it, or a script may be.
     fn is_used(&self, variable: &str, is_twice: bool) -> Option<String> {
         let command = unit::find(&self.paths_and_texts(&self.of_kind(SettingsKind::Unit))).ok()?;
-        let by_script = is_twice && !command.is_etcd() && command.given_to_shell().is_none();
+        let by_script = is_twice && !command.is_etcd();
         (by_script || from_variables::uses(&command, variable))
             .then(|| format!("what the unit starts makes an argument of {variable}"))
     }
 
-    /// The command line after it.
-    fn arguments(&mut self) -> Vec<String> {
-        let words = &self.words.clone();
-        let settings = command_line::settings(words, self.facts.config_file.is_some(), self.knowledge);
+    /// The options among the arguments, and what becomes of each.
+    fn decide_arguments(&self) -> (Vec<Setting>, Vec<Fate>) {
+        let settings = command_line::settings(&self.words, self.facts.config_file.is_some(), self.knowledge);
         let declared = self.declared;
         // The server exits on an argument that it does not know, whether it has an effect or not.
         let question = Question {
@@ -170,9 +178,17 @@ impl Work<'_> {
             to: self.to,
             declared: &|name| declared.get(name).map(String::as_str),
             ignored_today: &|_| false,
-            elsewhere: &|name| self.in_environment(name),
+            // A variable that an argument already hides is no obstacle: it stays hidden, or is removed.
+            elsewhere: &|name| self.in_environment(name).filter(|_| settings.iter().all(|set| set.name != name)),
         };
         let fates = decide(&settings, &question);
+        (settings, fates)
+    }
+
+    /// The command line after it.
+    fn arguments(&mut self) -> Vec<String> {
+        let words = &self.words.clone();
+        let (settings, fates) = self.decide_arguments();
         self.note_unfit(&settings, &fates, &|_| OptionSource::Argument);
         let changed: Vec<usize> = (0..fates.len()).filter(|&place| fates[place].changes()).collect();
         if changed.is_empty() {
@@ -190,6 +206,33 @@ impl Work<'_> {
                 words.clone()
             }
         }
+    }
+
+    /// Adds an option as a variable where that is the right place, and returns whether it was. That is so if the variable exists
+    /// and is empty, because an argument would conflict with it; and behind a shell, where options are kept in an environment file.
+    fn add_as_variable(&mut self, option: &str, value: &str, environment: &mut Vec<(String, String)>) -> bool {
+        if self.facts.config_file.is_some() {
+            return false;
+        }
+        let (name, value) = (variable(option), value.to_owned());
+        if let Some((_, empty)) = environment.iter_mut().find(|(set, _)| *set == name) {
+            let replacement = Replacements::from([(name.clone(), vec![(name.clone(), value.clone())])]);
+            match self.is_used(&name, false).map_or_else(|| self.replace_variables(&replacement), Err) {
+                Ok(()) => *empty = value,
+                Err(why) => {
+                    self.unfit.push(Unfit { option: option.to_owned(), source: OptionSource::Environment, why })
+                }
+            }
+            return true;
+        }
+        let command = unit::find(&self.paths_and_texts(&self.of_kind(SettingsKind::Unit)));
+        let Some(&file) = self.of_kind(SettingsKind::Environment).last() else { return false };
+        let is_added = command.is_ok_and(|command| command.is_behind_shell() && !from_variables::uses(&command, &name))
+            && environment::with_another(&self.texts[file].text, &name, &value)
+                .and_then(|text| self.commit(file, text))
+                .is_ok();
+        environment.extend(is_added.then_some((name, value)));
+        is_added
     }
 
     /// One more option: in the config file where there is one, for that hides all else; else among the arguments.
@@ -245,8 +288,13 @@ impl Work<'_> {
         places.iter().map(|&place| (self.texts[place].path.as_str(), self.texts[place].text.as_str())).collect()
     }
 
+    /// In the order in which they are read. Drop-ins, new ones included, follow their unit in the order of their names.
     fn of_kind(&self, kind: SettingsKind) -> Vec<usize> {
-        (0..self.texts.len()).filter(|&place| self.texts[place].kind == kind).collect()
+        let mut places: Vec<usize> = (0..self.texts.len()).filter(|&place| self.texts[place].kind == kind).collect();
+        if let (SettingsKind::Unit, [_, drop_ins @ ..]) = (kind, &mut places[..]) {
+            drop_ins.sort_by_key(|&place| drop_in::file_name(&self.texts[place].path));
+        }
+        places
     }
 
     /// The files that the arguments stand in, changed.
@@ -273,17 +321,23 @@ impl Work<'_> {
         let texts = self.paths_and_texts(&units);
         let command = unit::find(&texts)?;
         let words = self.words(&command)?;
-        let visible: Vec<String> = words.iter().map(|word| word.text.clone()).collect();
+        let visible: Vec<String> = words.iter().map(|word| word.piece.plain()).collect();
         let fates = self.by_name(&visible, settings, fates)?;
         let changes = command_line::words(&visible, &fates, self.knowledge);
         let mut of_unit = vec![command_line::Word::Stays; command.words.len()];
-        let mut of_variables: BTreeMap<(usize, usize), Vec<String>> = BTreeMap::new();
+        let mut of_variables: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+        let mut changed_variables = BTreeSet::new();
         for (word, change) in words.iter().zip(&changes) {
-            match word.place {
-                Place::Unit(place) => of_unit[place] = change.clone(),
-                Place::Variable { file, at } => {
-                    let after = command_line::applied(std::slice::from_ref(&word.text), std::slice::from_ref(change));
-                    of_variables.entry((file, at)).or_default().extend(after);
+            match &word.place {
+                Place::Unit(place) => of_unit[*place] = change.clone(),
+                Place::Variable(name) => {
+                    if matches!(change, command_line::Word::Becomes(new) if new.iter().any(|word| word.contains(' '))) {
+                        return Err(format!("a value with a space cannot be written into ${name}"));
+                    }
+                    let after =
+                        command_line::applied(std::slice::from_ref(&word.piece.raw), std::slice::from_ref(change));
+                    of_variables.entry(name).or_default().extend(after);
+                    changed_variables.extend((*change != command_line::Word::Stays).then_some(name.as_str()));
                 }
             }
         }
@@ -291,10 +345,8 @@ impl Work<'_> {
             let (path, text) = unit::changed(&texts, &command, &of_unit)?;
             self.commit_path(path, text)?;
         }
-        for ((file, at), words) in of_variables {
-            self.edit_variable(file, at, &words.join(" "))?;
-        }
-        Ok(())
+        let replacement = |name: &str| (name.to_owned(), vec![(name.to_owned(), of_variables[name].join(" "))]);
+        self.replace_variables(&changed_variables.into_iter().map(replacement).collect())
     }
 
     /// The words of the command, those of its variables among them, as far as they are what they seem.
@@ -302,15 +354,14 @@ impl Work<'_> {
         let mut visible = Vec::new();
         for (place, piece) in command.words.iter().enumerate() {
             let Some(name) = piece.variable() else {
-                visible.push(Visible { text: piece.plain(), place: Place::Unit(place) });
+                visible.push(Visible { piece: piece.clone(), place: Place::Unit(place) });
                 continue;
             };
             // One that stands there twice would have to change for both.
             let is_alone = command.words.iter().filter(|other| other.variable() == Some(name)).count() == 1;
             let found = self.variable(name).filter(|_| is_alone);
-            let found = found.and_then(|(file, variable)| Some((file, variable.place, variable.words()?)));
-            if let Some((file, at, words)) = found {
-                let place = |text| Visible { text, place: Place::Variable { file, at } };
+            if let Some(words) = found.and_then(|(_, variable)| variable.words()) {
+                let place = |piece| Visible { piece, place: Place::Variable(name.to_owned()) };
                 visible.extend(words.into_iter().map(place));
                 continue;
             }
@@ -341,23 +392,45 @@ impl Work<'_> {
         all
     }
 
-    fn edit_variable(&mut self, file: usize, at: usize, value: &str) -> Result<(), String> {
-        let is_it = |(of, variable): &(usize, Variable)| *of == file && variable.place == at;
-        let Some((_, variable)) = self.variables().into_iter().find(is_it) else { return Ok(()) };
-        if variable.value.split_whitespace().eq(value.split_whitespace()) {
-            return Ok(());
-        }
-        let text = self.with_variables(file, &Changes::from([(at, vec![(variable.name, value.to_owned())])]))?;
-        self.commit(file, text)
+    /// Replaces variables in the files that set them: all, or none.
+    fn replace_variables(&mut self, replacements: &Replacements) -> Result<(), String> {
+        let before = (self.texts.clone(), self.edits.clone());
+        self.edit_variables(replacements).inspect_err(|_| (self.texts, self.edits) = before)
     }
 
-    /// The text of a file after some of its variables have become others.
-    fn with_variables(&self, file: usize, changes: &Changes) -> Result<String, String> {
-        let SettingsFile { path, kind, text } = &self.texts[file];
-        match kind {
-            SettingsKind::Unit => unit_variables::edited(path, text, changes),
-            _ => environment::edited(text, changes),
+    fn edit_variables(&mut self, replacements: &Replacements) -> Result<(), String> {
+        let mut changes = self.changes_by_file(replacements)?;
+        let units = self.of_kind(SettingsKind::Unit);
+        let is_packaged = |file: &usize| changes.contains_key(file) && drop_in::is_packaged(&self.texts[*file].path);
+        if let Some(packaged) = units.iter().rposition(is_packaged) {
+            let (path, text) = unit_variables::restated(&self.paths_and_texts(&units), packaged)?;
+            self.commit_path(path, text)?;
+            changes = self.changes_by_file(replacements)?;
         }
+        for (file, changes) in changes {
+            let SettingsFile { kind, text, .. } = &self.texts[file];
+            let text = match kind {
+                SettingsKind::Unit => unit_variables::edited(text, &changes),
+                _ => environment::edited(text, &changes),
+            };
+            self.commit(file, text?)?;
+        }
+        Ok(())
+    }
+
+    /// The last assignment of a variable is replaced. If that removes the variable, the earlier ones go too: they would take effect.
+    fn changes_by_file(&self, replacements: &Replacements) -> Result<BTreeMap<usize, Changes>, String> {
+        let all = self.variables();
+        let mut changes: BTreeMap<usize, Changes> = BTreeMap::new();
+        for (name, new) in replacements {
+            let mut assignments = all.iter().rev().filter(|(_, variable)| variable.name == *name);
+            let (file, last) = assignments.next().ok_or(NOT_READ)?;
+            changes.entry(*file).or_default().insert(last.place, new.clone());
+            for (file, earlier) in assignments.filter(|_| new.iter().all(|(kept, _)| kept != name)) {
+                changes.entry(*file).or_default().insert(earlier.place, Vec::new());
+            }
+        }
+        Ok(changes)
     }
 
     /// What becomes of the options among other words that should be the same command line: by name, each as often as it is
@@ -371,12 +444,22 @@ impl Work<'_> {
             }
         }
         let nth = |place: usize| there[..place].iter().filter(|other| other.name == there[place].name).count();
-        Ok((0..there.len())
-            .map(|place| {
-                let same = settings.iter().zip(fates).filter(|(setting, _)| setting.name == there[place].name);
-                same.map(|(_, fate)| fate.clone()).nth(nth(place)).unwrap_or(Fate::Stays)
-            })
-            .collect())
+        let fate_of = |place: usize| {
+            let written = &there[place];
+            let mut same = settings.iter().zip(fates).filter(|(setting, _)| setting.name == written.name);
+            match same.nth(nth(place)) {
+                // Behind a shell such a variable may be several arguments.
+                Some((live, Fate::Becomes(_))) if written.value.contains('$') && live.value.contains(" -") => {
+                    Err(format!("the variable in the value of {} holds other options", live.name))
+                }
+                // A renamed option keeps the variable or specifier that its value is written with.
+                Some((live, Fate::Becomes(new))) if matches!(&new[..], [(_, value)] if *value == live.value) => {
+                    Ok(Fate::Becomes(vec![(new[0].0.clone(), written.value.clone())]))
+                }
+                other => Ok(other.map_or(Fate::Stays, |(_, fate)| fate.clone())),
+            }
+        };
+        (0..there.len()).map(fate_of).collect()
     }
 
     /// The entries of the config file after it, where there is one.
@@ -457,19 +540,13 @@ impl Work<'_> {
         for (at, (fate, place)) in fates.iter_mut().zip(&places).enumerate().filter(|(_, (fate, _))| fate.changes()) {
             let why = match place {
                 Some((_, variable)) => self.is_used(&variable.name, at >= effective.len()),
-                None => Some(
-                    "it is set in a file that quorate does not read whole (it holds a secret, or variables of something \
-                     else)"
-                        .to_owned(),
-                ),
+                None => Some(NOT_READ.to_owned()),
             };
             if let Some(why) = why {
                 *fate = Fate::Unfit(why);
             }
         }
-        for file in 0..self.texts.len() {
-            self.edit_environment(file, &places, &mut fates);
-        }
+        self.edit_environment(&settings, &mut fates);
         self.note_unfit(&settings, &fates, &|_| OptionSource::Environment);
         for (setting, fate) in settings.iter().zip(fates) {
             if let Fate::Becomes(new) = fate {
@@ -480,26 +557,15 @@ impl Work<'_> {
         after
     }
 
-    /// The variables of one file; where it cannot be edited, what would change in it is unfit.
-    fn edit_environment(&mut self, file: usize, places: &[Option<(usize, Variable)>], fates: &mut [Fate]) {
-        let mut changes = Changes::new();
-        for (place, fate) in places.iter().zip(fates.iter()) {
-            if let (Some((of, old)), Fate::Becomes(new)) = (place, fate)
-                && *of == file
-            {
-                let new = new.iter().map(|(name, value)| (variable(name), value.clone())).collect();
-                changes.insert(old.place, new);
-            }
-        }
-        if changes.is_empty() {
-            return;
-        }
-        let edited = self.with_variables(file, &changes);
-        let Err(why) = edited.and_then(|text| self.commit(file, text)) else { return };
-        for (place, fate) in places.iter().zip(fates) {
-            if fate.changes() && place.as_ref().is_some_and(|(of, _)| *of == file) {
-                *fate = Fate::Unfit(why.clone());
-            }
+    /// If the files cannot be edited, every variable that would change is unfit.
+    fn edit_environment(&mut self, settings: &[Setting], fates: &mut [Fate]) {
+        let replacement = |(setting, fate): (&Setting, &Fate)| {
+            let Fate::Becomes(new) = fate else { return None };
+            Some((variable(&setting.name), new.iter().map(|(name, value)| (variable(name), value.clone())).collect()))
+        };
+        let replacements = settings.iter().zip(fates.iter()).filter_map(replacement).collect();
+        if let Err(why) = self.replace_variables(&replacements) {
+            fates.iter_mut().filter(|fate| fate.changes()).for_each(|fate| *fate = Fate::Unfit(why.clone()));
         }
     }
 

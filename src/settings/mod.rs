@@ -11,11 +11,13 @@ mod command_line;
 mod config_file;
 mod config_value;
 mod decide;
+mod drop_in;
 mod environment;
 mod from_variables;
 mod member;
 #[cfg(test)]
 mod real_tests;
+mod shell;
 #[cfg(test)]
 mod tests;
 mod unit;

@@ -4,20 +4,15 @@
 use std::ops::Range;
 
 use crate::settings::command_line::{Word, renamed};
+use crate::settings::{drop_in, shell};
 
-/// Whose units are an administrator's. What lies elsewhere belongs to a package, whose next update would write over it: there a
-/// drop-in of ours takes the place of the command.
-const ADMINISTRATORS: &str = "/etc/";
-const DROP_INS: &str = "/etc/systemd/system";
 const EXEC_START: &str = "ExecStart";
-
-/// Its name: drop-ins are read in the order of theirs, and the last command counts.
-const OURS: &str = "zz-quorate.conf";
+const NEEDS_QUOTES: &str = "the new value has characters that would need quotes";
 
 /// A word of a command line in a unit.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Piece {
-    /// As it stands there.
+    /// With its quotes. Line continuations inside it are blanks, and behind a shell it is what the shell sees.
     pub raw: String,
     pub at: Range<usize>,
 }
@@ -35,8 +30,11 @@ pub struct Directive {
 pub struct Command {
     /// Which of the files it is in.
     pub file: usize,
+    /// All words of `ExecStart`.
+    pub line: Vec<Piece>,
+    /// The first of them or, where that is a shell that runs one plain command, the program of that command.
     program: Piece,
-    /// Without the program.
+    /// The arguments of the program.
     pub words: Vec<Piece>,
 }
 
@@ -62,59 +60,50 @@ impl Piece {
         self.raw.strip_prefix('$').filter(|name| !name.starts_with(['{', '$']))
     }
 
-    /// Nothing in it that systemd takes for something else than itself.
-    fn is_plain(&self) -> bool {
-        !self.raw.contains(['$', '%', '\\', '"', '\''])
+    /// The file name of a program, without the prefixes of `ExecStart`.
+    pub fn program_name(&self) -> String {
+        self.plain().trim_start_matches(['-', ':', '+', '!']).rsplit('/').next().unwrap_or_default().to_owned()
     }
 }
 
 impl Command {
-    /// The name of its program, without what systemd takes for itself.
-    fn program(&self) -> String {
-        let path = self.program.plain();
-        path.trim_start_matches(['-', ':', '+', '!']).rsplit('/').next().unwrap_or_default().to_owned()
+    /// `None` for an empty `ExecStart`.
+    fn new(file: usize, line: Vec<Piece>) -> Option<Self> {
+        let mut words = shell::command(&line).unwrap_or_else(|| line.clone()).into_iter();
+        Some(Self { file, program: words.next()?, words: words.collect(), line })
     }
 
-    /// Not a script or a shell around it.
+    /// Not a script around it.
     pub fn is_etcd(&self) -> bool {
-        self.program().starts_with("etcd")
+        self.program.program_name().starts_with("etcd")
     }
 
-    /// Where the text stands that a shell is given to run: `sh -c "…"`.
-    pub fn given_to_shell(&self) -> Option<Range<usize>> {
-        let [option, text] = self.words.as_slice() else { return None };
-        let is_shell = matches!(self.program().as_str(), "sh" | "bash" | "dash") && option.plain() == "-c";
-        let inside = |quote: char| text.raw.strip_prefix(quote)?.strip_suffix(quote);
-        // One that nobody closes stands for itself.
-        let quotes = usize::from(inside('"').or_else(|| inside('\'')).is_some());
-        is_shell.then(|| text.at.start + quotes..text.at.end - quotes)
+    pub fn is_behind_shell(&self) -> bool {
+        self.line.first() != Some(&self.program)
     }
 }
 
 /// The file and its command: units in the order in which systemd reads them. `Err`: why there is none that can be edited.
 pub fn find(files: &[(&str, &str)]) -> Result<Command, String> {
-    let mut found: Vec<(usize, Vec<Piece>)> = Vec::new();
+    let mut found = Vec::new();
     for (file, (_, text)) in files.iter().enumerate() {
         for Directive { words, .. } in directives(text, EXEC_START) {
-            if words.is_empty() {
+            match Command::new(file, words) {
+                Some(command) => found.push(command),
                 // An empty ExecStart takes back those before it.
-                found.clear();
-            } else {
-                found.push((file, words));
+                None => found.clear(),
             }
         }
     }
-    let [(file, mut words)] = <[_; 1]>::try_from(found)
+    let [command] = <[_; 1]>::try_from(found)
         .map_err(|found| format!("the unit has {} ExecStart lines that count, not one", found.len()))?;
-    // Lists without words take back those before them.
-    let program = words.remove(0);
-    if program.raw.trim_start_matches(['-', ':', '+', '!']).starts_with('@') {
+    if command.line[0].raw.trim_start_matches(['-', ':', '+', '!']).starts_with('@') {
         return Err("its ExecStart gives the program another name (@)".to_owned());
     }
-    if words.iter().any(|word| word.raw == ";") {
+    if command.line.iter().any(|word| word.raw == ";") {
         return Err("its ExecStart holds several commands".to_owned());
     }
-    Ok(Command { file, program, words })
+    Ok(command)
 }
 
 /// Each time that the section `Service` has this key, in order.
@@ -147,7 +136,7 @@ pub fn directives(text: &str, wanted: &str) -> Vec<Directive> {
         if key.trim() == wanted {
             let whole = line.start..parts.last().map_or(line.end, |last| last.end);
             parts[0].start = line.end - value.len();
-            found.push(Directive { words: parts.into_iter().flat_map(|part| words(text, part)).collect(), whole });
+            found.push(Directive { words: words(&joined(text, &parts), parts[0].start), whole });
         }
     }
     found
@@ -164,16 +153,24 @@ fn lines(text: &str) -> Vec<Range<usize>> {
     text.split('\n').map(line).collect()
 }
 
-/// Words of one line, without the backslash at its end. A quoted word does not go over the end of a line here: then what is
-/// written is not what should be, and is not given out.
-fn words(text: &str, line: Range<usize>) -> Vec<Piece> {
-    let content = text[line.clone()].strip_suffix('\\').unwrap_or(&text[line.clone()]);
+/// Continued lines as one. Backslashes, line breaks and comments between them become blanks, so that offsets stay valid.
+fn joined(text: &str, lines: &[Range<usize>]) -> String {
+    let mut out = String::new();
+    for line in lines {
+        out.push_str(&" ".repeat(line.start - lines[0].start - out.len()));
+        out.push_str(text[line.clone()].strip_suffix('\\').unwrap_or(&text[line.clone()]));
+    }
+    out
+}
+
+/// The words of a text that starts at `offset` in its file.
+pub fn words(text: &str, offset: usize) -> Vec<Piece> {
+    let piece = |at: Range<usize>| Piece { raw: text[at.clone()].to_owned(), at: offset + at.start..offset + at.end };
     let mut found = Vec::new();
     let mut began: Option<usize> = None;
     let mut quote: Option<char> = None;
     let mut escaped = false;
-    for (place, character) in content.char_indices() {
-        let at = line.start + place;
+    for (at, character) in text.char_indices() {
         match (quote, character) {
             _ if escaped => escaped = false,
             (_, '\\') => {
@@ -186,15 +183,14 @@ fn words(text: &str, line: Range<usize>) -> Vec<Piece> {
                 began.get_or_insert(at);
             }
             (None, _) if character.is_whitespace() => {
-                found.extend(began.take().map(|began| Piece { raw: text[began..at].to_owned(), at: began..at }));
+                found.extend(began.take().map(|began| piece(began..at)));
             }
             _ => {
                 began.get_or_insert(at);
             }
         }
     }
-    let end = line.start + content.len();
-    found.extend(began.map(|began| Piece { raw: text[began..end].to_owned(), at: began..end }));
+    found.extend(began.map(|began| piece(began..text.len())));
     found
 }
 
@@ -208,7 +204,10 @@ pub fn changed(files: &[(&str, &str)], command: &Command, changes: &[Word]) -> R
 /// The same with one more word behind the program.
 pub fn with_another(files: &[(&str, &str)], command: &Command, word: &str) -> Result<(String, String), String> {
     if !command.is_etcd() {
-        return Err(format!("the unit starts {} around etcd", command.program()));
+        return Err(format!("the unit starts {} around etcd", command.program.program_name()));
+    }
+    if !is_safe(word) {
+        return Err(NEEDS_QUOTES.to_owned());
     }
     let (path, mut text, command) = editable(files, command)?;
     text.insert_str(command.program.at.end, &format!(" {word}"));
@@ -217,14 +216,13 @@ pub fn with_another(files: &[(&str, &str)], command: &Command, word: &str) -> Re
 }
 
 /// Where the command can be changed: path, text, and the command there.
-pub fn editable(files: &[(&str, &str)], command: &Command) -> Result<(String, String, Command), String> {
+fn editable(files: &[(&str, &str)], command: &Command) -> Result<(String, String, Command), String> {
     let (path, text) = files[command.file];
-    if of_a_package(path).is_none() {
+    if !drop_in::is_packaged(path) {
         return Ok((path.to_owned(), text.to_owned(), command.clone()));
     }
-    let drop_in = place_of_drop_in(files, path)?;
-    let words: Vec<&str> =
-        std::iter::once(&command.program).chain(&command.words).map(|word| word.raw.as_str()).collect();
+    let drop_in = drop_in::for_command(files, command.file)?;
+    let words: Vec<&str> = command.line.iter().map(|word| &text[word.at.clone()]).collect();
     let copy = format!(
         "# By quorate: ExecStart of {path}, with options that its etcd knows.\n[Service]\nExecStart=\nExecStart={}\n",
         words.join(" ")
@@ -233,44 +231,21 @@ pub fn editable(files: &[(&str, &str)], command: &Command) -> Result<(String, St
     Ok((drop_in, copy, command))
 }
 
-/// Why a unit's file is not edited where it lies.
-pub fn of_a_package(path: &str) -> Option<String> {
-    let why = || format!("it is set in {path}, which belongs to a package: its next update would write over it");
-    (!path.starts_with(ADMINISTRATORS)).then(why)
-}
-
-fn place_of_drop_in(files: &[(&str, &str)], path: &str) -> Result<String, String> {
-    let name = |path: &str| path.rsplit('/').next().unwrap_or_default().to_owned();
-    // The unit's own file comes first.
-    let unit = files.first().map(|(path, _)| name(path)).unwrap_or_default();
-    let packages = of_a_package(path).unwrap_or_default();
-    if unit.contains("@.") {
-        return Err(format!("{packages}; and a drop-in of {unit} would be one of all its instances"));
-    }
-    let drop_in = format!("{DROP_INS}/{unit}.d/{OURS}");
-    if files.iter().any(|(path, _)| *path == drop_in) || (name(path) != unit && name(path).as_str() >= OURS) {
-        return Err(format!("{packages}; and {drop_in} would not be what counts, or is there already"));
-    }
-    Ok(drop_in)
-}
-
 /// The file after its words have become others.
 fn edited(text: &str, command: &Command, changes: &[Word]) -> Result<String, String> {
     let mut out = text.to_owned();
     for (piece, change) in command.words.iter().zip(changes).rev() {
         match change {
             Word::Stays => {}
-            Word::Renamed { old, new } => out.replace_range(piece.at.clone(), &renamed(&piece.raw, old, new)),
-            Word::Becomes(_) if !piece.is_plain() => {
-                return Err(format!(
-                    "{} is written with quotes or variables: quorate only renames such a word",
-                    piece.raw
-                ));
-            }
-            Word::Becomes(new) if !new.iter().all(|word| is_safe(word)) => {
-                return Err("what takes its place holds characters that would need quotes".to_owned());
+            Word::Renamed { old, new } => {
+                out.replace_range(piece.at.clone(), &renamed(&text[piece.at.clone()], old, new))
             }
             Word::Becomes(new) if new.is_empty() => remove(&mut out, piece.at.clone()),
+            // One value would replace the different values of all instances of the unit.
+            Word::Becomes(_) if piece.raw.contains('%') => {
+                return Err(format!("{} is written with a specifier", piece.raw));
+            }
+            Word::Becomes(new) if !new.iter().all(|word| is_safe(word)) => return Err(NEEDS_QUOTES.to_owned()),
             Word::Becomes(new) => out.replace_range(piece.at.clone(), &new.join(" ")),
         }
     }
@@ -279,9 +254,9 @@ fn edited(text: &str, command: &Command, changes: &[Word]) -> Result<String, Str
 
 /// Given out only where some command in it has these words.
 fn checked(text: String, wanted: &[String]) -> Result<String, String> {
-    let is = directives(&text, EXEC_START)
-        .iter()
-        .any(|command| command.words.iter().skip(1).map(Piece::plain).eq(wanted.iter().cloned()));
+    let mut commands =
+        directives(&text, EXEC_START).into_iter().filter_map(|directive| Command::new(0, directive.words));
+    let is = commands.any(|command| plain(&command) == wanted);
     if is { Ok(text) } else { Err("its ExecStart is written in a way that quorate does not edit".to_owned()) }
 }
 
@@ -289,7 +264,8 @@ pub fn plain(command: &Command) -> Vec<String> {
     command.words.iter().map(Piece::plain).collect()
 }
 
-fn is_safe(word: &str) -> bool {
+/// Whether a word means the same without quotes to every version of systemd, and to a shell.
+pub fn is_safe(word: &str) -> bool {
     word.chars().all(|c| c.is_ascii_alphanumeric() || "-_.,:/=@+".contains(c))
 }
 

@@ -2,8 +2,9 @@
 //! among those of its file, and the file after some of them have become others.
 
 use crate::observe::systemd::unquoted;
-use crate::settings::environment::{Changes, Variable, needs_quotes};
-use crate::settings::unit::{Directive, Piece, directives, of_a_package, remove};
+use crate::settings::drop_in;
+use crate::settings::environment::{Changes, Variable, quoted};
+use crate::settings::unit::{Directive, Piece, directives, remove};
 
 const KEY: &str = "Environment";
 
@@ -22,11 +23,27 @@ pub fn variables(files: &[(&str, &str)]) -> Vec<(usize, Variable)> {
     set
 }
 
-/// The file after it: by place, what is set instead; nothing: the variable goes.
-pub fn edited(path: &str, text: &str, changes: &Changes) -> Result<String, String> {
-    if let Some(why) = of_a_package(path) {
-        return Err(why);
+/// The path and text of a drop-in that takes over the variables of a packaged file, so that they can be edited.
+///
+/// A drop-in cannot remove a single variable before systemd 235, and etcd rejects some variables even when they are empty. So this one
+/// resets the list and repeats it. It is read right after the packaged file: the administrator's later drop-ins keep their effect.
+pub fn restated(files: &[(&str, &str)], packaged: usize) -> Result<(String, String), String> {
+    let path = drop_in::for_variables(files, packaged)?;
+    let mut lines = String::new();
+    for (_, text) in &files[..drop_in::read_before(files, &path)] {
+        for directive in directives(text, KEY) {
+            if directive.words.is_empty() {
+                lines.clear();
+            }
+            lines.extend(directive.words.iter().map(|word| format!("{KEY}={}\n", &text[word.at.clone()])));
+        }
     }
+    let source = files[packaged].0;
+    Ok((path, format!("# By quorate: replaces the {KEY} settings of {source}.\n[Service]\n{KEY}=\n{lines}")))
+}
+
+/// The file after it: by place, what is set instead; nothing: the variable goes.
+pub fn edited(text: &str, changes: &Changes) -> Result<String, String> {
     let mut out = text.to_owned();
     for (first, directive) in numbered(text).iter().rev() {
         let words = || directive.words.iter().zip(*first..first + directive.words.len());
@@ -97,10 +114,8 @@ fn assignments(word: &Piece, new: &[(String, String)]) -> Result<String, String>
         // What keeps its value keeps the way in which it is written.
         Ok(if *new_value == value {
             word.raw.replacen(&old, name, 1)
-        } else if needs_quotes(name, new_value)? {
-            format!("\"{name}={new_value}\"")
         } else {
-            format!("{name}={new_value}")
+            quoted(name, &format!("{name}={new_value}"))?
         })
     };
     let words: Result<Vec<String>, String> = new.iter().map(written).collect();

@@ -10,19 +10,20 @@
 . "$TESTS/specs/lib.sh"
 
 drop_in=/etc/systemd/system/etcd.service.d/zz-quorate.conf
+variables_drop_in=${drop_in%/*}/00-quorate-environment.conf
 unit=/etc/systemd/system/etcd.service
 packaged=/usr/lib/systemd/system/etcd.service
 environment=/etc/default/etcd
 config=/etc/etcd.yml
 
 # Options of the old version: h1 in its unit (the command and a variable) and in an environment file, h2 in a unit below
-# /usr/lib, h3 in a config file.
+# /usr/lib (the command and a variable too), h3 in a config file.
 # shellcheck disable=SC2016 # the hosts expand these
 with_options() {
-  on_host h1 "sed -i 's|^ExecStart=.*|EnvironmentFile=$environment\nEnvironment=ETCD_LOG_OUTPUT=stderr\n&\n  --debug \\\\|' $unit &&
+  on_host h1 "sed -i 's|^ExecStart=.*|EnvironmentFile=$environment\nEnvironment=ETCD_LOG_OUTPUT=stderr\n&\n  --debug=\"true\" \\\\|' $unit &&
     printf '# ours\nGOGC=80\nETCD_EXPERIMENTAL_BACKEND_BBOLT_FREELIST_TYPE=\"map\"\n' >$environment && chmod 640 $environment"
   # shellcheck disable=SC2153 # from etcd.env
-  on_host h2 "sed 's|^ExecStart=.*|&\n  --log-output=stderr --logger=zap \\\\|' $unit >$packaged && rm $unit &&
+  on_host h2 "sed 's|^ExecStart=.*|Environment=GOGC=70 ETCD_DEBUG=true\n&\n  --log-output=stderr --logger=zap \\\\|' $unit >$packaged && rm $unit &&
     systemctl daemon-reload && systemctl enable $UNIT"
   on_host h3 "{ echo '# by hand'; sed -n '/^ExecStart=/,/[^\\\\]\$/p' $unit | tr -d '\\\\\"' | tr ' ' '\\n' |
     sed -n 's/^--\\([a-z-]*\\)=\\(.*\\)\$/\\1: \"\\2\"/p'; echo 'debug: true   # for a while'; } >$config &&
@@ -56,7 +57,7 @@ before=$(files)
 say "refused, with the change that would do"
 run_expect 1 quorate plan -var release=3.5.33
 for word in "--debug is set as an argument of h1" "--log-output is set as an argument of h2" "+++ $unit" "+++ $drop_in" \
-  "+++ $environment"; do
+  "+++ $environment" "+++ $variables_drop_in"; do
   assert_contains "$OUT$ERR" "$word"
 done
 
@@ -68,22 +69,23 @@ assert_eq "$(files)" "$before" "the files after the rollback"
 
 say "rewritten"
 apply 3.5.33 -var settings_policy=rewrite
-after=$(sed -e 's/--debug/--log-level=debug/' -e 's/^debug: true /log-level: "debug" /' -e 's/EXPERIMENTAL_BACKEND/BACKEND/' \
+after=$(sed -e 's/--debug="true"/--log-level=debug/' -e 's/^debug: true /log-level: "debug" /' -e 's/EXPERIMENTAL_BACKEND/BACKEND/' \
   -e 's/LOG_OUTPUT=/LOG_OUTPUTS=/' <<<"$before" | grep -v "^cat: ")
 assert_eq "$(files | grep -v "^cat: " | sed '/^# By quorate/,/^ExecStart=.*--log-outputs=stderr --logger=zap/d')" "$after" \
   "the files after the upgrade"
 assert_contains "$(started_with h1)" "--log-level=debug"
 assert_contains "$(on_host h1 "tr '\\0' '\\n' </proc/\$(systemctl show -p MainPID --value $UNIT)/environ")" ETCD_BACKEND_BBOLT_FREELIST_TYPE=map
 assert_contains "$(started_with h2)" "--log-outputs=stderr"
+assert_eq "$(on_host h2 systemctl show -P Environment "$UNIT")" "GOGC=70 ETCD_LOG_LEVEL=debug" "the variables of h2"
 for host in h1 h2 h3; do assert_contains "$(started_with "$host")" "NeedDaemonReload=no"; done
 
 say "declared options"
 declared=(-var settings_policy=rewrite -var 'settings={"snapshot-count"="5000","log-level"="warn"}')
 run_expect 0 quorate apply -auto-approve -var release=3.5.33 "${declared[@]}"
 assert_contains "$OUT" "restarted on 3.5.33 with other options"
-for option in --snapshot-count=5000 --log-level=warn; do
-  for host in h1 h2; do assert_contains "$(started_with "$host")" "$option"; done
-done
+for host in h1 h2; do assert_contains "$(started_with "$host")" --snapshot-count=5000; done
+assert_contains "$(started_with h1)" --log-level=warn
+assert_eq "$(on_host h2 systemctl show -P Environment "$UNIT")" "GOGC=70 ETCD_LOG_LEVEL=warn" "the variables of h2"
 assert_contains "$(on_host h3 "cat $config")" 'log-level: "warn"   # for a while'
 assert_contains "$(on_host h3 "cat $config")" 'snapshot-count: 5000'
 for host in h1 h2 h3; do assert_contains "$(started_with "$host")" "NeedDaemonReload=no"; done

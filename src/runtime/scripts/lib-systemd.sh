@@ -6,7 +6,12 @@ unit_props() { # UNIT
     prop_id='' prop_namespace='' prop_restarts='' prop_reload='' prop_file='' prop_group='' prop_type='' prop_began='' prop_hangs=''
     props=$(systemctl show --no-pager -p Id -p LogNamespace -p LoadState -p ActiveState -p SubState -p MainPID -p ExecMainPID \
         -p ExecMainCode -p ExecMainStatus -p Result -p NRestarts -p NeedDaemonReload -p UnitFileState -p ControlGroup \
-        -p Type -p ExecMainStartTimestampMonotonic -p RequiredBy -p BoundBy -p ConsistsOf -- "$1" 2>&1) || refuse failed "systemctl show $1: $props"
+        -p Type -p ExecMainStartTimestampMonotonic -p RequiredBy -p BoundBy -p ConsistsOf -- "$1" 2>&1)
+    # Some versions exit with 1 when they do not know a property, after printing all the others. The output decides.
+    case $nl$props in
+        *"${nl}LoadState="*) ;;
+        *) refuse failed "systemctl show $1: $props" ;;
+    esac
     IFS=$nl
     for line in $props; do
         value=${line#*=}
@@ -37,6 +42,11 @@ unit_props() { # UNIT
         loaded) ;;
         *) refuse failed "$1 is in load state '$prop_load'" ;;
     esac
+}
+
+# Waits until the journal has what was logged so far. `--sync` came with systemd 228; without it, a short pause has to do.
+sync_journal() {
+    journalctl --sync >/dev/null 2>&1 || rest 2
 }
 
 # Sets `log_file` and `log_size` where a unit writes its log to a file, which systemctl show does not name. Most do not: that costs a

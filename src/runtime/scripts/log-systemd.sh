@@ -28,7 +28,7 @@ main() {
     unset IFS
     bytes=${place##* }
     place=${place%% *}
-    journalctl --sync >/dev/null 2>&1
+    sync_journal
     since=--after-cursor=$place
     case $place in @*) since=--since=$place ;; esac
     # One process reads it: the place where the next look goes on, and the newest lines, cut to a bearable length. Not by -n:

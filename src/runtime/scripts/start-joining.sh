@@ -23,13 +23,14 @@ main() {
 }
 
 # The one command of the unit, word by word in quotes, as systemd has it: what `%` stands for is in it, what `$` stands for is
-# not yet. Nothing where there is none, or more than one.
+# not yet. Nothing where there is none, or more than one. Before version 233, systemd has not expanded `%` yet either.
 own_command() { # UNIT
+    version=$(systemctl --version 2>/dev/null | awk 'NR == 1 { print $2 + 0 }')
     set -- "$(busctl --no-pager call org.freedesktop.systemd1 /org/freedesktop/systemd1 \
         org.freedesktop.systemd1.Manager LoadUnit s "$1" 2>/dev/null)"
     object=${1#*\"}
     busctl --no-pager get-property org.freedesktop.systemd1 "${object%\"*}" org.freedesktop.systemd1.Service ExecStart 2>/dev/null |
-        awk '$2 == 1 {
+        awk -v version="${version:-999}" '$2 == 1 {
             rest = $0
             while (match(rest, /"([^"\\]|\\.)*"/)) {
                 word[++words] = substr(rest, RSTART, RLENGTH)
@@ -38,7 +39,7 @@ own_command() { # UNIT
             # The path of the program, then its own name for itself, then what it is given.
             line = word[1]
             for (i = 3; i <= words; i++) line = line " " word[i]
-            gsub(/%/, "%%", line)
+            if (version >= 233) gsub(/%/, "%%", line)
             print line
         }'
 }

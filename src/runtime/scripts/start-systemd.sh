@@ -5,14 +5,12 @@ main() {
     log_began=$log_size
     now
     began=$now
-    said=$(bounded "$seconds" systemctl start -- "$unit" 2>&1)
-    unit_props "$unit"
+    start_unit
     # Earlier starts count towards the start limit. That it refused this one systemd does not tell: the result stays that of
     # the death before. But then nothing was started since.
     if [ "$prop_active" = failed ] && [ "$((${prop_began:-0} / 10000))" -lt "$began" ]; then
         systemctl reset-failed -- "$unit" >/dev/null 2>&1
-        said=$(bounded "$seconds" systemctl start -- "$unit" 2>&1)
-        unit_props "$unit"
+        start_unit
     fi
     tell_unit
     tell type "$prop_type"
@@ -42,7 +40,7 @@ main() {
     esac
     tell died "${prop_exec:-0}"
     printf '%s\n' "$said" | head -n 3 | tell_lines said
-    journalctl --sync >/dev/null 2>&1
+    sync_journal
     # Not a line of the process before: that would hide why this one died.
     now
     lasted=$((now - began))
@@ -55,6 +53,18 @@ main() {
     journalctl ${prop_namespace:+"--namespace=$prop_namespace"} -q --no-pager -o cat -u "${prop_id:-$unit}" --since "@$since" 2>/dev/null | newest_lines "$lines" | tell_lines log
     tell_log_file "$log_began" "$lines"
     done_with ok
+}
+
+start_unit() {
+    said=$(bounded "$seconds" systemctl start -- "$unit" 2>&1)
+    code=$?
+    unit_props "$unit"
+    # NRestarts came with systemd 235. Without it, a unit that is starting although its start job has failed must have been restarted.
+    # 124 and 143 are exit codes of timeout: the job is still running.
+    case $prop_restarts:$code:$prop_active in
+        :0:* | :124:* | :143:*) ;;
+        :*:activating) prop_restarts=1 ;;
+    esac
 }
 
 # Stopped with it, they would stay down.

@@ -228,6 +228,26 @@ async fn a_unit_that_dies_at_start_says_how_and_its_start_limit_is_cleared() {
     }
 }
 
+#[tokio::test]
+async fn without_a_restart_counter_a_crash_loop_is_not_taken_for_a_slow_start() {
+    let Some(lab) = Lab::open().await else { return };
+    let unit = "quorate-old.service";
+    // The first process exits. The second is still starting when the unit is inspected.
+    let exec =
+        "ExecStart=/opt/quorate-old.service/etcd -c \"mkdir /srv/%n/ran || exec sleep 600; echo bad flag; exit 2\"";
+    let site = lab.unit(unit, &["Type=notify", "Restart=always", "RestartSec=0", exec]).await;
+    let install =
+        "for name in systemctl journalctl; do printf %s \"$1\" | install /dev/stdin /usr/local/bin/$name; done";
+    let shim = include_str!("../../../tests/lab/systemd-219");
+    assert!(lab.host.run(&Command::new("sh", &["-c", install, "sh", shim])).await.unwrap().success());
+    let (started, stopped) = (start(&lab.host, &site, LONG).await, stop(&lab.host, &site, LONG, Room::Whatever).await);
+    lab.sh("rm /usr/local/bin/systemctl /usr/local/bin/journalctl").await;
+    lab.clear(unit, &site.data_dir).await;
+    let death = died(started.unwrap());
+    assert!(death.log.iter().any(|line| line.contains("bad flag")), "{death:?}");
+    assert!(matches!(stopped, Ok(StopOutcome::Stopped { .. })), "{stopped:?}");
+}
+
 // faults: H6
 #[tokio::test]
 async fn a_stop_that_hangs_is_reported_and_a_changed_unit_file_noticed() {

@@ -1,6 +1,7 @@
 //! From files to files: what is edited says exactly what it should, and nothing else of the file changes.
 
 mod config_file;
+mod layouts;
 mod units;
 
 use std::sync::LazyLock;
@@ -150,7 +151,7 @@ fn two_that_do_not_agree_are_left_to_a_person() {
 
 /// A unit that takes its options from an environment file, as Debian's does.
 fn by_environment(args: &[&str], text: &str) -> MemberFacts {
-    let all = crate::observe::systemd::environment_file(text);
+    let all = crate::observe::systemd::merged([crate::observe::environment_file::variables(text)]);
     let environment: Vec<(&str, &str)> = all
         .iter()
         .filter(|(name, _)| name.starts_with("ETCD_"))

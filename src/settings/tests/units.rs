@@ -72,16 +72,13 @@ fn a_text_for_a_shell_that_is_odd_is_no_trouble() {
         let mut member = by_environment(&["--name=m1"], "ETCD_NAME=m1\n");
         member.files[0].text = format!("[Service]\nExecStart=/bin/bash -c {text}\n");
         let done = from_to(&member, "3.3.27", "3.4.23");
-        // It goes only where nothing is made of it.
-        let kept = self::text(&done, SettingsKind::Environment).contains("ETCD_NAME");
-        assert_eq!(kept, text.contains("ETCD_NAME"), "{text}");
+        assert_eq!((done.change, done.unfit.len()), (None, 1), "{text}");
     }
 }
 
-/// It would be one of the shell's.
 #[test]
-fn no_argument_is_put_behind_a_shell() {
-    let start = r#"/bin/bash -c "exec /usr/bin/etcd --name=m1""#;
+fn no_argument_is_added_to_a_shell_that_does_more_than_start_etcd() {
+    let start = r#"/bin/bash -c "sleep 1; exec /usr/bin/etcd --name=m1""#;
     let member = unit(&["--name=m1"], &format!("[Service]\nExecStart={start}\n"));
     let declared = [("snapshot-count".to_owned(), "5000".to_owned())].into();
     let wanted = Wanted { declared, ..Wanted::default() };
@@ -163,7 +160,8 @@ fn variables_of_a_unit_that_are_not_edited_are_left_to_a_person() {
         assert_eq!(done.change, None, "{text}");
     };
     let unit = "/etc/systemd/system/etcd.service";
-    by("/lib/systemd/system/etcd.service", "[Service]\nEnvironment=ETCD_DEBUG=true\n", "belongs to a package");
+    by("/lib/systemd/system/etcd@.service", "[Service]\nEnvironment=ETCD_DEBUG=true\n", "belongs to a package");
+    by("/lib/systemd/system/etcd.service", "[Service]\nEnvironment=ETCD_DEBUG=%i\n", "specifiers");
     by(unit, "[Service]\nEnvironment=ETCD_DEBUG=%i\n", "specifiers");
     // Taken back, so a file that is not shown sets it; set to something else, likewise.
     by(unit, "[Service]\nEnvironment=ETCD_DEBUG=true\nEnvironment=\n", "does not read whole");
@@ -290,7 +288,7 @@ fn what_a_unit_does_not_show_is_left_to_a_person() {
     by("/usr/bin/etcd --debug --ca-file $CA", "the variable $CA");
     by("@/usr/bin/etcd etcd --debug --ca-file=/x", "another name");
     by("/usr/bin/etcd --debug --ca-file=/x ; /bin/true", "several commands");
-    by("/usr/bin/etcd --debug \"--ca-file=/x\"", "only renames");
+    by("/usr/bin/etcd --debug --ca-file=/%i", "with a specifier");
     let nothing = facts(&["--debug"], &[], Vec::new());
     assert!(why(&from_to(&nothing, "3.4.23", "3.5.33"))[0].contains("is not known"));
 }
