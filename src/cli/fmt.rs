@@ -10,7 +10,7 @@ use super::exit::Exit;
 use super::failure::Failure;
 use super::specs;
 use crate::session::CommandRule;
-use crate::units::Bytes;
+use crate::units::{Bytes, has_extension};
 use crate::view::{changed_file_text, diff_text};
 
 /// No spec is as large.
@@ -143,9 +143,7 @@ fn find(path: &Path, args: &FmtArgs, depth: usize, files: &mut BTreeSet<PathBuf>
             if args.recursive && depth < DEEPEST {
                 find(&below, args, depth + 1, files)?;
             }
-        } else if below.extension().is_some_and(|ending| ENDINGS.iter().any(|known| ending == *known))
-            && below.is_file()
-        {
+        } else if ENDINGS.iter().any(|ending| has_extension(&below, ending)) && below.is_file() {
             files.insert(below);
         }
     }

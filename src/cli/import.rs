@@ -90,7 +90,7 @@ fn fits_not(out: &Path, why: &str) -> Failure {
 /// The command that plans it: beside other files of a spec the cluster has to be named.
 fn plan_of(args: &ImportArgs, chdir: Option<&Path>, asked: &Asked) -> String {
     let folder = folder_of(&args.out);
-    let is_of_spec = |entry: &std::fs::DirEntry| entry.path().extension().is_some_and(|ending| ending == "hcl");
+    let is_of_spec = |entry: &std::fs::DirEntry| crate::units::has_extension(&entry.path(), "hcl");
     let files = std::fs::read_dir(folder).map_or(0, |entries| entries.flatten().filter(is_of_spec).count());
     let from_here: PathBuf = chdir.into_iter().chain(args.out.parent()).collect();
     let mut plan =

@@ -37,6 +37,7 @@ mod unlock;
 mod usage;
 mod validate;
 mod values;
+mod var_flag;
 mod version;
 mod whole_file;
 
@@ -65,6 +66,9 @@ fn run(argv: Vec<OsString>) -> Exit {
         return completion::answer(line);
     }
     let argv = argv::with_double_dashes(argv);
+    if let Err(failure) = var_flag::check(&argv) {
+        return failure.show(&Screen::of_line(&argv));
+    }
     let parsed = match args::parse(&argv) {
         Ok(parsed) => parsed,
         Err(error) => return usage::show(&error, &argv),

@@ -6,11 +6,12 @@ use std::sync::LazyLock;
 
 use super::context::{Context, VariableInput};
 use super::failure::Failure;
+use super::var_flag;
 use crate::drift::Check;
 use crate::knowledge::{Knowledge, option_types};
 use crate::plan::{Slip, slips_of_settings};
 use crate::spec::{self, Diagnostic, Diagnostics, GivenOnLine, Inputs, Names, OptionName, Takes, UnfitSetting};
-use crate::units::Version;
+use crate::units::{Minor, Version, has_extension};
 
 /// Checks the spec; talks to no host. Says what is worth knowing.
 pub fn check(context: &Context) -> Result<Vec<Diagnostic>, Failure> {
@@ -19,9 +20,15 @@ pub fn check(context: &Context) -> Result<Vec<Diagnostic>, Failure> {
     spec::check(&context.dir, &inputs).map_err(|Diagnostics(found)| failure(found))
 }
 
-/// By what is known of etcd, which is read for the first option only.
+/// The built-in knowledge of etcd, parsed on first use.
+static KNOWN: LazyLock<Option<Knowledge>> = LazyLock::new(|| Knowledge::embedded().ok());
+
+fn latest(minor: Minor) -> Option<Version> {
+    KNOWN.as_ref()?.latest(minor).cloned()
+}
+
+/// The settings that a version would not start with.
 fn unfit(settings: &BTreeMap<String, String>, version: &Version) -> Vec<UnfitSetting> {
-    static KNOWN: LazyLock<Option<Knowledge>> = LazyLock::new(|| Knowledge::embedded().ok());
     let Some(known) = KNOWN.as_ref().filter(|_| !settings.is_empty()) else { return Vec::new() };
     let slips = slips_of_settings(settings, version, known).into_iter();
     // An option that no version has may be of a build of its own: whether members have it, a plan looks.
@@ -68,7 +75,7 @@ pub fn text_of(name: &str, bytes: Vec<u8>) -> Result<String, Failure> {
 
 /// Whether a file is one of variable values, of which some may be secret: its lines are shown nowhere.
 pub fn holds_values(name: &str) -> bool {
-    Path::new(name).extension().is_some_and(|extension| extension == "hclvars" || extension == "tfvars")
+    ["hclvars", "tfvars"].iter().any(|extension| has_extension(Path::new(name), extension))
 }
 
 fn failure_in(name: &str, mut wrong: Vec<Diagnostic>) -> Failure {
@@ -112,7 +119,8 @@ fn options() -> Vec<OptionName> {
 
 /// The same, of what a command line gives and an environment.
 pub fn inputs_of(given: &[VariableInput], env: Vec<(String, String)>) -> Result<Inputs, Failure> {
-    let names = Names { options: options(), checks: Check::that_may_be_ignored().collect(), unfit: None };
+    let names =
+        Names { options: options(), checks: Check::that_may_be_ignored().collect(), unfit: None, latest: Some(latest) };
     let mut inputs = Inputs { env, names, ..Inputs::default() };
     let mut values = 0;
     for input in given {
@@ -121,13 +129,8 @@ pub fn inputs_of(given: &[VariableInput], env: Vec<(String, String)>) -> Result<
             VariableInput::Piped(path, text) => GivenOnLine::Piped(path.clone(), text.clone()),
             VariableInput::Value(text) => {
                 values += 1;
-                match text.split_once('=') {
-                    Some((name, value)) if !name.trim().is_empty() => {
-                        GivenOnLine::Value { name: name.trim().to_owned(), value: value.to_owned() }
-                    }
-                    // The text could be a secret without its name: it is not shown.
-                    _ => return Err(Failure::Usage(format!("-var number {values} is not of the form NAME=VALUE"))),
-                }
+                let (name, value) = var_flag::split(text, values)?;
+                GivenOnLine::Value { name: name.to_owned(), value: value.to_owned() }
             }
         });
     }

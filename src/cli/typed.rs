@@ -8,6 +8,7 @@ use clap::{Arg, Command};
 
 use super::args;
 use super::failure::Failure;
+use super::var_flag;
 use crate::session::CommandRule;
 use crate::spec::{did_you_mean, listed, quoted};
 
@@ -109,6 +110,14 @@ impl Typed {
         }
     }
 
+    /// Whether a word is a command or an option, here or in another tool, or a near miss of an option.
+    fn knows(&self, word: &str) -> bool {
+        let option = word.strip_prefix("--").and_then(|option| option.split([' ', '=', '[']).next());
+        let is_global = |option| args::command().get_arguments().any(|known| known.get_long() == Some(option));
+        self.name.split(' ').any(|command| command == word)
+            || option.is_some_and(|option| is_global(option) || !self.instead(option).is_empty())
+    }
+
     /// The folder of `-chdir`.
     fn chdir(&self) -> Option<&Path> {
         let apart = || self.line.iter().skip_while(|word| *word != "--chdir").nth(1).map(String::as_str);
@@ -119,7 +128,16 @@ impl Typed {
     fn told(&self, error: &clap::Error) -> (String, Vec<String>) {
         let text = |kind| texts(error, kind).into_iter().next().unwrap_or_default();
         let (argument, name) = (text(ContextKind::InvalidArg), &self.name);
+        let rejected = if argument.is_empty() { text(ContextKind::InvalidSubcommand) } else { argument.clone() };
         match error.kind() {
+            ErrorKind::InvalidSubcommand | ErrorKind::UnknownArgument | ErrorKind::ArgumentConflict
+                if !self.knows(&rejected) && var_flag::may_hold_value(&self.line, &rejected) =>
+            {
+                let seen = format!(
+                    "{name} got an unexpected argument, which is not shown because it may be a sensitive value"
+                );
+                (seen, vec![var_flag::HINT.to_owned()])
+            }
             ErrorKind::InvalidSubcommand => {
                 let word = text(ContextKind::InvalidSubcommand);
                 let near = match COMMANDS_ELSEWHERE.iter().find(|(name, _)| *name == word && self.name == "quorate") {
@@ -170,7 +188,7 @@ impl Typed {
                 (format!("{name} needs {}", listed(missing.iter().map(String::as_str))), vec![])
             }
             ErrorKind::ArgumentConflict => {
-                let (one, others) = (plain(&argument), texts(error, ContextKind::PriorArg));
+                let (one, others) = (plain(&rejected), texts(error, ContextKind::PriorArg));
                 let others: Vec<String> = others.iter().map(|one| plain(one)).collect();
                 match others.as_slice() {
                     [] => (format!("{one} cannot be used with what else was given"), vec![]),

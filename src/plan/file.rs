@@ -106,7 +106,7 @@ pub fn save(plan: &Plan, path: &Path) -> Result<(), PlanFileError> {
 /// Only an older plan is replaced, or an empty file, as `mktemp` makes one: not the spec, whose name is easily typed here.
 pub fn check_place(path: &Path) -> Result<(), PlanFileError> {
     let refused = |what| Err(PlanFileError::NotForPlans { path: path.to_owned(), what });
-    if path.extension().is_some_and(|extension| extension == "hcl") {
+    if crate::units::has_extension(path, "hcl") {
         return refused("by its name it is a spec, and would be read as one");
     }
     // What cannot be read is told when it is written.

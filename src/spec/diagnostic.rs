@@ -1,12 +1,13 @@
 //! What is wrong with a spec, where, and what to do: collected while reading, shown when everything was read.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::ops::Range;
 
 use serde::Serialize;
 
 use super::rule::SpecRule;
+use super::sensitive;
 use super::source::{Site, Sources};
 use super::text;
 
@@ -156,6 +157,13 @@ pub struct Report {
     site: Option<Site>,
 }
 
+impl Report {
+    fn hide(&mut self, sensitive: &str) {
+        self.summary = sensitive::without_fragments(&self.summary, sensitive);
+        self.detail = sensitive::without_fragments(&self.detail, sensitive);
+    }
+}
+
 /// Says that something failed, and that the reason is in the reports already.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Failed;
@@ -240,10 +248,28 @@ impl Reports {
 
     /// Takes what the values of a text hold out of what was reported after `count`.
     pub fn hide_after(&mut self, count: usize, text: &str) {
-        for report in &mut self.reports[count..] {
-            report.summary = text::without_values(&report.summary, text);
-            report.detail = text::without_values(&report.detail, text);
+        if self.reports.len() > count {
+            let values = sensitive::values_of(text);
+            self.reports[count..].iter_mut().for_each(|report| report.hide(&values));
         }
+    }
+
+    /// Keeps the defaults of sensitive variables out of syntax errors. Returns the sites whose lines show such a default.
+    fn hide_sensitive_defaults(&mut self, sources: &Sources) -> BTreeSet<Site> {
+        let (mut by_file, mut hidden) = (BTreeMap::new(), BTreeSet::new());
+        for report in &mut self.reports {
+            let Some(site) = report.site else { continue };
+            let text = sources.text(site.file);
+            let defaults = by_file.entry(site.file).or_insert_with(|| sensitive::sensitive_defaults(text));
+            let lines = sources.lines_around(site);
+            for default in defaults.iter().filter(|default| default.start <= lines.end && lines.start <= default.end) {
+                hidden.insert(site);
+                if matches!(report.rule, SpecRule::Syntax | SpecRule::Duplicate) {
+                    report.hide(&text[default.clone()]);
+                }
+            }
+        }
+        hidden
     }
 
     /// What was found for each element of a `for_each`: said once where it is so for all of them, else with the element's key.
@@ -271,6 +297,7 @@ impl Reports {
         self.reports.dedup_by(|a, b| a.site == b.site && a.summary == b.summary && a.detail == b.detail);
         let dropped = self.reports.len().saturating_sub(MAX_SHOWN);
         self.reports.truncate(MAX_SHOWN);
+        let hidden = self.hide_sensitive_defaults(sources);
         let mut secrets = secrets.to_vec();
         if !self.reports.is_empty() {
             secrets.extend(sources.texts().flat_map(text::literal_secrets).map(str::to_owned));
@@ -286,8 +313,8 @@ impl Reports {
                 detail: redact(text::plain(&report.detail), secrets),
                 place: report.site.map(|site| {
                     let mut place = redact_place(sources.place(site), secrets);
-                    if report.rule == SpecRule::VariableUndeclared {
-                        // Nobody can have said that it is sensitive.
+                    // An undeclared variable cannot be marked sensitive, so assume that it is.
+                    if report.rule == SpecRule::VariableUndeclared || hidden.contains(&site) {
                         place.hide();
                     }
                     Box::new(place)

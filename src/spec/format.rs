@@ -1,11 +1,12 @@
 //! The layout of `quorate fmt`: indents of two, one space where one belongs, `=` and trailing comments aligned in runs
-//! of lines. Works on tokens: only the space between them changes, so comments and meaning stay. That is checked.
+//! of lines, by the rules of `tofu fmt`. Works on tokens: only the space between them changes, so comments and meaning stay. That is checked.
 
 use super::diagnostic::{Diagnostic, Reports, Severity};
 use super::parse;
 use super::rule::SpecRule;
 use super::scan::{self, Kind, Token};
 use super::source::{self, Shown, Sources};
+use super::text::graphemes;
 
 /// What a file holds, as text. The place of an error names no file.
 pub fn text_of(bytes: Vec<u8>) -> Result<String, Vec<Diagnostic>> {
@@ -63,8 +64,6 @@ struct Line {
     lead: String,
     assign: Option<String>,
     comment: Option<String>,
-    /// A heredoc or comment in it goes over several lines: runs end here.
-    spans_lines: bool,
 }
 
 impl Line {
@@ -72,22 +71,26 @@ impl Line {
         self.lead.is_empty() && self.comment.is_none()
     }
 
+    fn lead_width(&self) -> usize {
+        self.indent + width(&self.lead)
+    }
+
     fn code_width(&self) -> usize {
-        self.indent + width(&self.lead) + self.assign.as_ref().map_or(0, |assign| 1 + width(assign))
+        self.lead_width() + self.assign.as_ref().map_or(0, |assign| 1 + width(assign))
     }
 }
 
 fn width(text: &str) -> usize {
-    text.chars().count()
+    graphemes(text).count()
 }
 
 fn lay_out(text: &str) -> String {
     let tokens = scan::scan(text).tokens;
-    let mut brackets = Vec::new();
+    let mut levels = Vec::new();
     let mut lines: Vec<Line> = tokens
         .split(|token| token.kind == Kind::Newline)
         .map(|tokens| {
-            let indent = indent(tokens, &mut brackets);
+            let indent = indent(tokens, &mut levels);
             line(text, tokens, indent)
         })
         .collect();
@@ -113,64 +116,49 @@ fn lay_out(text: &str) -> String {
     out
 }
 
-/// How far a line is indented. `brackets` are those open: whether each moved its lines in. However many a line opens,
-/// they move what follows in by one step.
-fn indent(tokens: &[Token], brackets: &mut Vec<bool>) -> usize {
-    let leading = tokens.iter().take_while(|token| matches!(token.kind, Kind::Close(_))).count();
-    for _ in 0..leading {
-        brackets.pop();
-    }
-    let indent = 2 * brackets.iter().filter(|moved| **moved).count();
-    let open_before = brackets.len();
-    let mut lowest = open_before;
-    for token in &tokens[leading..] {
-        match token.kind {
-            Kind::Open(_) => brackets.push(false),
-            Kind::Close(_) => {
-                brackets.pop();
-                lowest = lowest.min(brackets.len());
-            }
-            _ => {}
+/// How many more brackets the tokens open than close.
+fn net_brackets(tokens: &[Token]) -> isize {
+    let change = |token: &Token| match token.kind {
+        Kind::Open(_) => 1,
+        Kind::Close(_) => -1,
+        _ => 0,
+    };
+    tokens.iter().map(change).sum()
+}
+
+/// The indentation of a line. `levels` holds, for each level of indentation, how many of its brackets are still open.
+fn indent(tokens: &[Token], levels: &mut Vec<isize>) -> usize {
+    let mut net = net_brackets(tokens);
+    while net < 0
+        && let Some(open) = levels.pop()
+    {
+        net += open;
+        if net > 0 {
+            levels.push(std::mem::take(&mut net));
         }
     }
-    if let Some(first) = brackets.get_mut(lowest) {
-        *first = true;
+    let indent = 2 * levels.len();
+    if net > 0 {
+        levels.push(net);
     }
     indent
 }
 
 fn line(text: &str, tokens: &[Token], indent: usize) -> Line {
+    let is_line_comment = |token: &Token| token.kind == Kind::Comment && !token.word(text).starts_with("/*");
     let (tokens, comment) = match tokens.split_last() {
-        Some((last, rest)) if last.kind == Kind::Comment && !rest.is_empty() => {
-            (rest, Some(text[last.range.clone()].trim_end().to_owned()))
+        Some((last, rest)) if is_line_comment(last) && !rest.is_empty() => {
+            (rest, Some(last.word(text).trim_end().to_owned()))
         }
         _ => (tokens, None),
     };
-    let spans_lines = tokens.iter().any(|token| text[token.range.clone()].contains('\n'));
-    let split = assignment(text, tokens);
-    let (lead, assign) = match split {
+    // An `=` is aligned with its neighbours only if its value ends on the line.
+    let equals = tokens.iter().position(|token| token.word(text) == "=");
+    let (lead, assign) = match equals.filter(|at| *at > 0 && net_brackets(&tokens[*at..]) == 0) {
         Some(at) => (join(text, &tokens[..at]), Some(join(text, &tokens[at..]))),
         None => (join(text, tokens), None),
     };
-    let spans_lines = spans_lines || comment.as_ref().is_some_and(|comment| comment.contains('\n'));
-    Line { indent, lead, assign, comment, spans_lines }
-}
-
-/// Where the `=` of a line is that is aligned with others: the value must end on the line.
-fn assignment(text: &str, tokens: &[Token]) -> Option<usize> {
-    let at = tokens.iter().position(|token| token.kind == Kind::Operator && &text[token.range.clone()] == "=")?;
-    let balanced = |tokens: &[Token]| {
-        let mut depth = 0_i64;
-        tokens.iter().all(|token| {
-            match token.kind {
-                Kind::Open(_) => depth += 1,
-                Kind::Close(_) => depth -= 1,
-                _ => {}
-            }
-            depth >= 0
-        }) && depth == 0
-    };
-    (at > 0 && balanced(&tokens[..at]) && balanced(&tokens[at..])).then_some(at)
+    Line { indent, lead, assign, comment }
 }
 
 fn join(text: &str, tokens: &[Token]) -> String {
@@ -190,81 +178,43 @@ fn wants_space(text: &str, tokens: &[Token], index: usize) -> bool {
     let (before, here) = (&tokens[index - 1], &tokens[index]);
     let (before_word, here_word) = (word(index - 1), word(index));
     let is_number = |index: usize| tokens.get(index).is_some_and(|token| token.kind == Kind::Number);
+    let earlier = index.checked_sub(2).map(|index| &tokens[index]);
     match (before.kind, here.kind) {
-        (Kind::Comment, _) | (_, Kind::Comment) => true,
-        (Kind::Open(b'{'), Kind::Close(b'}')) => false,
-        (Kind::Open(b'{'), _) | (_, Kind::Close(b'}')) => true,
-        (Kind::Open(_), _) | (_, Kind::Close(_)) => false,
         // An index with its dot apart: together the two would be another number.
         (Kind::Number, Kind::Operator) if here_word == "." && is_number(index + 1) => true,
         (Kind::Operator, Kind::Number) if before_word == "." && index >= 2 && is_number(index - 2) => true,
-        (_, Kind::Operator) if matches!(here_word, "," | "." | "..." | "::") => false,
-        (Kind::Operator, _) if matches!(before_word, "." | "::") => false,
-        (Kind::Operator, _) if before_word == "!" => false,
-        (Kind::Operator, _) if before_word == "-" && is_sign(text, tokens, index - 1) => false,
-        // `a.*` and `a[*]`: what follows the star is part of the traversal.
-        (Kind::Operator, Kind::Open(b'[')) if before_word == "*" && index >= 2 && word(index - 2) == "." => false,
-        (Kind::Ident, Kind::Open(b'(' | b'[')) => is_keyword(before_word),
-        (Kind::Close(_) | Kind::Quoted | Kind::Number, Kind::Open(b'[' | b'(')) => false,
+        (Kind::Ident, Kind::Open(b'(')) => false,
+        _ if matches!(here_word, "," | "." | "..." | "::") || matches!(before_word, "." | "::" | "!") => false,
+        _ if before_word == "," => true,
+        _ if before_word == "in" && earlier.is_some_and(|token| token.kind == Kind::Ident) => true,
+        (Kind::Ident | Kind::Number | Kind::Close(_), Kind::Open(b'[')) => false,
+        // A minus is a sign unless an operand precedes it.
+        _ if before_word == "-" => earlier
+            .is_some_and(|token| !matches!(token.kind, Kind::Open(_) | Kind::Operator) || token.word(text) == "=>"),
+        (Kind::Open(b'{'), Kind::Close(b'}')) => false,
+        (Kind::Open(b'{'), _) | (_, Kind::Close(b'}')) => true,
+        (Kind::Open(_), _) | (_, Kind::Close(_)) => false,
         _ => true,
     }
 }
 
-/// Whether a `-` belongs to what follows it.
-fn is_sign(text: &str, tokens: &[Token], index: usize) -> bool {
-    let Some(before) = index.checked_sub(1).map(|index| &tokens[index]) else { return true };
-    match before.kind {
-        Kind::Open(_) => true,
-        Kind::Operator => {
-            &text[before.range.clone()] != "*" || index < 2 || &text[tokens[index - 2].range.clone()] != "."
-        }
-        Kind::Ident => is_keyword(&text[before.range.clone()]),
-        _ => false,
-    }
-}
-
-fn is_keyword(word: &str) -> bool {
-    matches!(word, "in" | "if" | "for")
-}
-
 /// Pads what comes before `=` in each run of lines that have one.
 fn align_assignments(lines: &mut [Line]) {
-    let runs = runs(lines, |line| line.assign.is_some());
-    for run in runs {
-        let widest = lines[run.clone()].iter().map(|line| width(&line.lead)).max().unwrap_or(0);
-        for line in &mut lines[run] {
-            let missing = widest - width(&line.lead);
-            line.lead.push_str(&" ".repeat(missing));
+    for run in lines.chunk_by_mut(|a, b| a.assign.is_some() && b.assign.is_some()) {
+        let widest = run.iter().map(Line::lead_width).max().unwrap_or(0);
+        for line in run {
+            let missing = " ".repeat(widest - line.lead_width());
+            line.lead.push_str(&missing);
         }
     }
 }
 
 fn align_comments(lines: &mut [Line]) {
-    let runs = runs(lines, |line| line.comment.is_some() && !line.lead.is_empty());
-    for run in runs {
-        let widest = lines[run.clone()].iter().map(Line::code_width).max().unwrap_or(0);
-        for line in &mut lines[run] {
+    for run in lines.chunk_by_mut(|a, b| a.comment.is_some() && b.comment.is_some()) {
+        let widest = run.iter().map(Line::code_width).max().unwrap_or(0);
+        for line in run {
             let missing = " ".repeat(widest - line.code_width());
             line.assign.as_mut().unwrap_or(&mut line.lead).push_str(&missing);
         }
     }
-}
-
-/// Neighbouring lines of which all have something; a line that goes over several ends its run.
-fn runs(lines: &[Line], has: impl Fn(&Line) -> bool) -> Vec<std::ops::Range<usize>> {
-    let mut runs = Vec::new();
-    let mut start = 0;
-    for (index, line) in lines.iter().enumerate() {
-        if !has(line) {
-            runs.push(start..index);
-            start = index + 1;
-        } else if line.spans_lines {
-            // Aligned with those before it, as its first line is; its width is not one line's, so comments are not.
-            runs.push(start..index);
-            start = index + 1;
-        }
-    }
-    runs.push(start..lines.len());
-    runs.retain(|run| run.len() > 1);
-    runs
 }

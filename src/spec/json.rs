@@ -1,9 +1,63 @@
-//! Places in JSON: where in a variable file each value stands. The text was read by a parser already; this only looks
-//! for where.
+//! JSON: conversion from and to values, and the places of the parts of a text that is known to be valid.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 use super::mismatch::Step;
+use super::number::Number;
+use super::value::Value;
+
+/// The value of a text that `serde_json` has accepted. It is read from the text, so that numbers keep all their digits.
+pub fn decode(text: &str) -> Value {
+    let text = text.trim();
+    let decoded = |(step, place): (Step, Range<usize>)| (step, decode(&text[place]));
+    match text.as_bytes().first() {
+        Some(b'[') => Value::tuple(parts(text).into_iter().map(|part| decoded(part).1).collect()),
+        Some(b'{') => {
+            let mut items = BTreeMap::new();
+            for (step, item) in parts(text).into_iter().map(decoded) {
+                if let Step::Key(key) = step {
+                    items.insert(key, item);
+                }
+            }
+            Value::object(items)
+        }
+        Some(b'"') => serde_json::from_str(text).map_or(Value::Null, Value::String),
+        Some(b't' | b'f') => Value::Bool(text == "true"),
+        Some(b'n') | None => Value::Null,
+        // The parser refuses numbers that are too large, so what is out of range here is next to zero.
+        Some(_) => Value::Number(Number::parse(text).unwrap_or(Number::ZERO)),
+    }
+}
+
+pub fn encode(value: &Value) -> String {
+    match value {
+        Value::Null => "null".to_owned(),
+        Value::Bool(value) => value.to_string(),
+        Value::Number(number) => number.to_string(),
+        Value::String(text) => encode_string(text),
+        Value::List(items, _) | Value::Set(items) => {
+            format!("[{}]", items.iter().map(encode).collect::<Vec<_>>().join(","))
+        }
+        Value::Map(items, _) => {
+            let entries = items.iter().map(|(key, item)| format!("{}:{}", encode_string(key), encode(item)));
+            format!("{{{}}}", entries.collect::<Vec<_>>().join(","))
+        }
+        Value::Secret(inner) => encode(inner),
+    }
+}
+
+/// Like Go, this also escapes the characters that are special in HTML and JavaScript.
+fn encode_string(text: &str) -> String {
+    let mut out = String::new();
+    for c in serde_json::Value::from(text).to_string().chars() {
+        match c {
+            '<' | '>' | '&' | '\u{2028}' | '\u{2029}' => out.push_str(&format!("\\u{:04x}", u32::from(c))),
+            c => out.push(c),
+        }
+    }
+    out
+}
 
 /// The range of bytes of one part of an object or a list; of a key that is there twice, the last.
 pub fn place_of(text: &str, step: &Step) -> Option<Range<usize>> {

@@ -16,7 +16,7 @@ use super::source::{self, FileId, Shown, Sources};
 use super::takes::OptionName;
 use super::text;
 use super::variables::{self, Unset};
-use crate::units::Version;
+use crate::units::{Minor, Version, has_extension};
 
 /// More files than this in one directory are not a spec.
 const MAX_FILES: usize = 256;
@@ -54,6 +54,8 @@ pub struct Names {
     pub checks: Vec<&'static str>,
     /// Asked where no host is looked at: a plan tells more.
     pub unfit: Option<Unfit>,
+    /// The latest known release of a minor version, for hints.
+    pub latest: Option<fn(Minor) -> Option<Version>>,
 }
 
 /// One option of the command line that gives values.
@@ -223,7 +225,7 @@ fn find_files(dir: &Path, reports: &mut Reports) -> Option<Found> {
     paths.sort();
     let is_hidden = |path: &PathBuf| path.file_name().is_some_and(|name| name.to_string_lossy().starts_with('.'));
     paths.retain(|path| !is_hidden(path));
-    let is_spec = |path: &&PathBuf| path.extension().is_some_and(|extension| extension == "hcl") && !path.is_dir();
+    let is_spec = |path: &&PathBuf| has_extension(path, "hcl") && !path.is_dir();
     let spec: Vec<PathBuf> = paths.iter().filter(is_spec).cloned().collect();
     let auto = paths.iter().filter(|path| variables::is_auto_file(path)).cloned().collect();
     if spec.is_empty() {

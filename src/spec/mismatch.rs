@@ -22,11 +22,17 @@ pub enum Step {
 }
 
 /// One part that is wrong.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Wrong {
     /// From the innermost value outwards.
     way: Vec<Step>,
+    /// The positions in `way` of keys that come from the value, not from its type.
+    map_keys: Vec<usize>,
+    /// The value is sensitive, so the message shows no part of it.
+    is_hidden: bool,
     needed: String,
+    /// A key of the value that resembles the missing attribute.
+    similar: Option<String>,
     /// What is there instead; `None` where nothing is.
     seen: Option<String>,
     /// The attribute that is not there.
@@ -48,13 +54,23 @@ pub struct Mismatch(Vec<Wrong>);
 impl Mismatch {
     /// The value itself is wrong.
     pub fn here(needed: String, seen: String) -> Self {
-        Self(vec![Wrong { way: Vec::new(), needed, seen: Some(seen), missing: None }])
+        Self(vec![Wrong { needed, seen: Some(seen), ..Wrong::default() }])
     }
 
-    /// An attribute of it is not there. `hint`: which one may be meant for it.
-    pub fn missing(name: &str, hint: &str) -> Self {
-        let needed = format!("the attribute {} is missing{hint}", text::quoted(name));
-        Self(vec![Wrong { way: Vec::new(), needed, seen: None, missing: Some(name.to_owned()) }])
+    /// An attribute of it is missing.
+    pub fn missing(name: &str, similar: Option<&str>) -> Self {
+        let needed = format!("the attribute {} is missing", text::quoted(name));
+        let (missing, similar) = (Some(name.to_owned()), similar.map(str::to_owned));
+        Self(vec![Wrong { needed, missing, similar, ..Wrong::default() }])
+    }
+
+    /// The same, seen from the map that has the value under this key.
+    #[must_use]
+    pub fn inside_map(mut self, key: &str) -> Self {
+        for wrong in &mut self.0 {
+            wrong.map_keys.push(wrong.way.len());
+        }
+        self.inside(&Step::Key(key.to_owned()))
     }
 
     /// The same, seen from the value around it.
@@ -69,8 +85,8 @@ impl Mismatch {
     /// The same, without what the value is.
     #[must_use]
     pub fn hidden(mut self) -> Self {
-        for seen in self.0.iter_mut().filter_map(|wrong| wrong.seen.as_mut()) {
-            "a sensitive value".clone_into(seen);
+        for wrong in &mut self.0 {
+            wrong.is_hidden = true;
         }
         self
     }
@@ -110,15 +126,21 @@ impl fmt::Display for Mismatch {
 
 impl fmt::Display for Wrong {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for step in self.way.iter().rev() {
+        for (position, step) in self.way.iter().enumerate().rev() {
             match step {
+                Step::Key(_) if self.is_hidden && self.map_keys.contains(&position) => {
+                    f.write_str("at a sensitive key: ")?
+                }
                 Step::Key(key) => write!(f, "at {}: ", text::quoted(key))?,
                 Step::Index(index) => write!(f, "at [{index}]: ")?,
             }
         }
-        match &self.seen {
-            Some(seen) => write!(f, "{}, and this is {seen}", self.needed),
-            None => f.write_str(&self.needed),
+        f.write_str(&self.needed)?;
+        match (&self.seen, &self.similar) {
+            (Some(_), _) if self.is_hidden => f.write_str(", and this is a sensitive value"),
+            (Some(seen), _) => write!(f, ", and this is {seen}"),
+            (None, Some(similar)) if !self.is_hidden => write!(f, " (is it {}?)", text::quoted(similar)),
+            (None, _) => Ok(()),
         }
     }
 }

@@ -5,11 +5,13 @@
 //! to do.
 //!
 //! The way of a text: `source` reads it, `scan` splits it into tokens and refuses what would harm the parser, `parse`
-//! makes a syntax tree, `variables` and `locals` find values for names, `eval` and `functions` evaluate, `blocks` reads
-//! and checks, each block in a file of its own, through `section`. `format` lays out text.
+//! makes a syntax tree, `variables` and `locals` find values for names, `eval` and `functions` evaluate as OpenTofu does,
+//! `blocks` reads and checks, each block in a file of its own, through `section`. `format` lays out text.
 
 mod blocks;
 mod by_trial;
+mod constant;
+mod decimal;
 mod diagnostic;
 mod entries;
 mod eval;
@@ -24,17 +26,20 @@ mod mend;
 mod mismatch;
 pub mod model;
 mod names;
+mod number;
 mod otherwise;
 mod parse;
 mod rule;
 mod scan;
 pub mod schemes;
 mod section;
+mod sensitive;
 mod source;
 mod takes;
 mod text;
 mod types;
 mod unclosed;
+mod unify;
 mod value;
 mod variables;
 
@@ -46,7 +51,7 @@ pub use diagnostic::{Diagnostic, Diagnostics, Place, Severity};
 pub use format::{format, text_of};
 pub use load::{GivenOnLine, Inputs, Loaded, Names, UnfitSetting, check, cluster_names, load, unset_variables};
 pub use rule::{RULES, SpecRule};
+pub use sensitive::without_values;
 pub use source::read_pipe;
 pub use takes::{OptionName, Takes};
-pub use text::without_values;
 pub use text::{did_you_mean, listed, quoted};

@@ -8,7 +8,7 @@ use hcl_edit::structure::Body;
 use super::diagnostic::{Diagnostic, Reports, Severity};
 use super::mend::leave_out;
 use super::rule::SpecRule;
-use super::scan::{Kind, Token};
+use super::scan::{self, Kind, Token};
 use super::source::{self, FileId, Site, Sources};
 use super::{entries, mend, text};
 
@@ -34,6 +34,14 @@ pub fn with_stack<T: Send>(work: impl FnOnce() -> T + Send) -> Result<T, Diagnos
 
 /// Parses one source. What could not be parsed is reported, and missing from what is returned.
 pub fn parse(file: FileId, sources: &Sources, reports: &mut Reports) -> Body {
+    // The scan ends at the nesting limit, so the rest of the file would only look unbalanced.
+    if let Some(fault) = scan::scan(sources.text(file)).faults.into_iter().find(|fault| fault.rule == SpecRule::Limits)
+    {
+        let site = Site { file, start: fault.range.start, end: fault.range.end };
+        reports.error(fault.rule, site, fault.summary, fault.detail);
+        reports.mark_unread(sources.text(file));
+        return Body::new();
+    }
     let Some((mut text, scan)) = mend::mended(file, sources, reports) else {
         reports.mark_unread(sources.text(file));
         return Body::new();

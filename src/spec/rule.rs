@@ -98,7 +98,7 @@ rules! {
         "Set it with -var NAME=VALUE, QUORATE_VAR_NAME in the environment, or a file that ends in .auto.hclvars or is named with \
          -var-file; or give it a default.";
     VariableValue: "variable-value",
-        "What is given to a variable is of its type, and written out: no names, functions or operators.",
+        "What is given to a variable is of its type, and constant: no names or functions.",
         "A value comes from outside of the spec, where nothing else is known; what could fail could also show a part of a \
          secret.",
         "Write a value as in a spec, such as [\"a\", \"b\"] or { key = \"value\" }; use locals for what is computed.";

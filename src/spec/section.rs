@@ -15,7 +15,7 @@ use super::names::{instead, meant, nearest};
 use super::rule::SpecRule;
 use super::source::{FileId, Site};
 use super::text;
-use super::value::{Number, Value};
+use super::value::Value;
 
 /// A value and where it stands.
 #[derive(Debug, Clone)]
@@ -252,7 +252,7 @@ impl<'a> Section<'a> {
     /// A whole number within bounds.
     pub fn whole(&self, name: &str, range: std::ops::RangeInclusive<u64>, cx: &mut Cx) -> Option<Placed<u64>> {
         let Placed { value, site } = self.plain_value(name, cx)?;
-        let number = value.to_number().and_then(Number::as_whole).and_then(|number| u64::try_from(number).ok());
+        let number = value.to_number().and_then(|number| number.to_integer::<u64>());
         match number.filter(|number| range.contains(number)) {
             Some(value) => Some(Placed { value, site }),
             None => {
@@ -317,7 +317,7 @@ impl<'a> Section<'a> {
             }
         } else {
             let Placed { value, site } = self.value(name, cx)?;
-            let Value::Map(given) = value else {
+            let Value::Map(given, _) = value else {
                 // A whole map may be secret.
                 let Placed { value, site } = self.plain_value(name, cx)?;
                 wrong_type(site, name, "a map: { key = value }", &value, cx);

@@ -75,6 +75,13 @@ impl Sources {
         &text[start..floor_boundary(text, end).max(start)]
     }
 
+    /// The whole lines that a site touches.
+    pub fn lines_around(&self, site: Site) -> Range<usize> {
+        let text = self.text(site.file);
+        let (start, end) = (floor_boundary(text, site.start), floor_boundary(text, site.end));
+        text[..start].rfind('\n').map_or(0, |at| at + 1)..text[end..].find('\n').map_or(text.len(), |at| end + at)
+    }
+
     /// The line, from 1, that a byte is on.
     pub fn line_of(&self, file: FileId, offset: usize) -> usize {
         let text = self.text(file).as_bytes();

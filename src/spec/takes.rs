@@ -1,6 +1,6 @@
 //! What an option of etcd takes as its value, as far as its flag parser would refuse anything else.
 
-use crate::units::GoDuration;
+use crate::units::{Bytes, GoDuration, Span};
 
 /// An option of etcd, as `settings` may name it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -26,6 +26,20 @@ pub enum Takes {
 const BOOLS: [&str; 12] = ["1", "t", "T", "TRUE", "true", "True", "0", "f", "F", "FALSE", "false", "False"];
 
 impl Takes {
+    /// Rewrites a size or duration that etcd would refuse, such as `8Gi` or `5min`, in the form that etcd takes.
+    pub(crate) fn normalize(self, option: &str, value: String) -> String {
+        let rewritten = match self {
+            Self::Whole { .. }
+                if option.split('-').any(|word| word == "bytes") && value.ends_with(char::is_alphabetic) =>
+            {
+                Bytes::parse(&value).map(|size| size.0.to_string())
+            }
+            Self::Duration if GoDuration::parse(&value).is_none() => value.parse().ok().map(go_duration),
+            Self::Text | Self::Whole { .. } | Self::Duration | Self::Bool => None,
+        };
+        rewritten.unwrap_or(value)
+    }
+
     /// What is needed, where a value is not that.
     pub fn refuses(self, value: &str) -> Option<&'static str> {
         let (is_good, needed) = match self {
@@ -40,6 +54,14 @@ impl Takes {
         };
         (!is_good).then_some(needed)
     }
+}
+
+/// A duration in the largest of Go's units that divides it. Go has no days.
+fn go_duration(span: Span) -> String {
+    let millis = span.duration().as_millis();
+    let mut units = [(3_600_000, "h"), (60_000, "m"), (1000, "s")].into_iter();
+    let (length, unit) = units.find(|(length, _)| millis.is_multiple_of(*length)).unwrap_or((1, "ms"));
+    format!("{}{unit}", millis / length)
 }
 
 /// In decimal. Other forms that Go reads (`0x10`, `1_000`) are left to it.

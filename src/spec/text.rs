@@ -1,7 +1,7 @@
 //! Characters that deceive, and texts made safe to show.
 
-/// Shorter parts of a value say nothing of it.
-const SHORTEST_PART: usize = 3;
+use icu_segmenter::GraphemeClusterSegmenter;
+
 /// How much of a value is repeated in a message.
 const LONGEST_QUOTE: usize = 64;
 
@@ -74,16 +74,10 @@ pub fn did_you_mean<'a>(seen: &str, known: impl IntoIterator<Item = &'a str>) ->
         .map(|(_, name)| name)
 }
 
-/// A message about a text of `name = value`, without anything that stands in a value there.
-pub fn without_values(message: &str, text: &str) -> String {
-    let values = text.lines().map(|line| line.split_once('=').map_or(line, |(_, value)| value));
-    let is_break = |c: char| c.is_whitespace() || "\"'`()[]{},".contains(c);
-    let whole = values.flat_map(|value| value.split(is_break));
-    let parts = whole.flat_map(|word| std::iter::once(word).chain(word.split(|c: char| !c.is_alphanumeric())));
-    let mut parts: Vec<&str> = parts.filter(|part| part.chars().count() >= SHORTEST_PART).collect();
-    parts.sort_by_key(|part| std::cmp::Reverse(part.len()));
-    parts.dedup();
-    parts.into_iter().fold(message.to_owned(), |message, part| message.replace(part, "…"))
+/// The characters of a text as a reader counts them: a letter with its accents is one.
+pub fn graphemes(text: &str) -> impl Iterator<Item = &str> {
+    let ends = GraphemeClusterSegmenter::new().segment_str(text).skip(1);
+    ends.scan(0, |start, end| Some(&text[std::mem::replace(start, end)..end]))
 }
 
 /// Passwords, and defaults of sensitive variables, that stand in a spec as they are. Found by the letter: messages about a text that

@@ -12,7 +12,8 @@ use super::mismatch::{Mismatch, Step, name_of};
 use super::rule::SpecRule;
 use super::source::{FileId, Site};
 use super::text;
-use super::value::Value;
+use super::unify::type_of;
+use super::value::{Typing, Value};
 
 #[derive(Debug, Clone, PartialEq)]
 pub enum Type {
@@ -30,7 +31,7 @@ pub enum Type {
 /// One attribute of an object type.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Field {
-    kind: Type,
+    pub kind: Type,
     /// `None` where it must be given; null where `optional()` names no default.
     default: Option<Value>,
 }
@@ -143,49 +144,71 @@ impl Type {
     /// Converts a value, as Terraform does: between strings, numbers and bools, lists and sets, maps and objects.
     /// The error says what was expected and seen in each part that is wrong; of secrets, only what was expected.
     pub fn convert(&self, value: Value) -> Result<Value, Mismatch> {
+        let value = self.coerce(value)?;
+        if !self.has_any() {
+            return Ok(value);
+        }
+        // The elements of a `list(any)` or `map(any)` are converted to their common type, if they have one.
+        Ok(type_of(&value).coerce(value.clone()).unwrap_or(value))
+    }
+
+    fn has_any(&self) -> bool {
+        match self {
+            Self::Any => true,
+            Self::String | Self::Number | Self::Bool => false,
+            Self::List(of) | Self::Set(of) | Self::Map(of) => of.has_any(),
+            Self::Tuple(types) => types.iter().any(Self::has_any),
+            Self::Object(fields) => fields.values().any(|field| field.kind.has_any()),
+        }
+    }
+
+    fn coerce(&self, value: Value) -> Result<Value, Mismatch> {
         if value == Value::Null {
             return Ok(value);
         }
         if let Value::Secret(inner) = value {
-            return self.convert(*inner).map(Value::into_secret).map_err(Mismatch::hidden);
+            return self.coerce(*inner).map(Value::into_secret).map_err(Mismatch::hidden);
         }
-        let shown = value.show();
-        let refuse = || Mismatch::here(format!("a {self} is needed"), shown);
+        let refuse = |value: &Value| Mismatch::here(format!("a {self} is needed"), value.show());
         match (self, value) {
             (Self::Any, value) => Ok(value),
-            (Self::String, value) => value.to_text().map(Value::String).ok_or_else(refuse),
-            (Self::Number, value) => value.to_number().map(Value::Number).ok_or_else(refuse),
-            (Self::Bool, value) => value.to_bool().map(Value::Bool).ok_or_else(refuse),
-            (Self::List(of), Value::List(items) | Value::Set(items)) => {
-                Ok(Value::List(convert_items(items.into_iter().map(|item| (&**of, item)))?))
+            (Self::String, value) => value.to_text().map(Value::String).ok_or_else(|| refuse(&value)),
+            (Self::Number, value) => value.to_number().map(Value::Number).ok_or_else(|| refuse(&value)),
+            (Self::Bool, value) => value.to_bool().map(Value::Bool).ok_or_else(|| refuse(&value)),
+            (Self::List(of), Value::List(items, _) | Value::Set(items)) => {
+                Ok(Value::list(convert_items(items.into_iter().map(|item| (&**of, item)))?))
             }
-            (Self::Set(of), Value::List(items) | Value::Set(items)) => {
+            (Self::Set(of), Value::List(items, _) | Value::Set(items)) => {
                 Ok(Value::set_of(convert_items(items.into_iter().map(|item| (&**of, item)))?))
             }
-            (Self::Map(of), Value::Map(items)) => {
+            (Self::Map(of), Value::Map(items, _)) => {
                 let converted = items.into_iter().map(|(key, item)| {
-                    let step = Step::Key(key.clone());
-                    Ok((key, of.convert(item).map_err(|wrong| wrong.inside(&step))?))
+                    let item = of.coerce(item).map_err(|wrong| wrong.inside_map(&key))?;
+                    Ok((key, item))
                 });
-                Ok(Value::Map(Mismatch::all(converted)?.into_iter().collect()))
+                Ok(Value::Map(Mismatch::all(converted)?.into_iter().collect(), Typing::Uniform))
             }
-            (Self::Tuple(types), Value::List(items)) if types.len() == items.len() => {
-                Ok(Value::List(convert_items(types.iter().zip(items))?))
+            (Self::Tuple(types), Value::List(items, _)) if types.len() == items.len() => {
+                Ok(Value::tuple(convert_items(types.iter().zip(items))?))
             }
-            (Self::Object(fields), Value::Map(items)) => convert_object(fields, items),
-            _ => Err(refuse()),
+            (Self::Object(fields), Value::Map(items, _)) => convert_object(fields, items),
+            (_, value) => Err(refuse(&value)),
         }
     }
 }
 
 impl Field {
+    pub fn required(kind: Type) -> Self {
+        Self { kind, default: None }
+    }
+
     fn read(file: FileId, expression: &Expression, outer: Site, cx: &mut Cx) -> Result<Self, Failed> {
         let site = site_of(file, expression, outer);
         let Expression::FuncCall(call) = expression else {
-            return Ok(Self { kind: Type::read(file, expression, outer, cx)?, default: None });
+            return Ok(Self::required(Type::read(file, expression, outer, cx)?));
         };
         if call.name.name.as_str() != "optional" {
-            return Ok(Self { kind: Type::read(file, expression, outer, cx)?, default: None });
+            return Ok(Self::required(Type::read(file, expression, outer, cx)?));
         }
         let arguments: Vec<&Expression> = call.args.iter().collect();
         let (kind, default) = match arguments.as_slice() {
@@ -210,9 +233,7 @@ impl Field {
 
 fn convert_items<'t>(items: impl Iterator<Item = (&'t Type, Value)>) -> Result<Vec<Value>, Mismatch> {
     Mismatch::all(
-        items
-            .enumerate()
-            .map(|(index, (of, item))| of.convert(item).map_err(|wrong| wrong.inside(&Step::Index(index)))),
+        items.enumerate().map(|(index, (of, item))| of.coerce(item).map_err(|wrong| wrong.inside(&Step::Index(index)))),
     )
 }
 
@@ -222,17 +243,16 @@ fn convert_object(fields: &BTreeMap<String, Field>, mut items: BTreeMap<String, 
     let converted = fields.iter().map(|(name, field)| {
         let given = items.remove(name).filter(|value| *value != Value::Null || field.default.is_none());
         let value = match (given, &field.default) {
-            (Some(value), _) => field.kind.convert(value).map_err(|wrong| wrong.inside(&Step::Key(name.clone())))?,
+            (Some(value), _) => field.kind.coerce(value).map_err(|wrong| wrong.inside(&Step::Key(name.clone())))?,
             (None, Some(default)) => default.clone(),
             (None, None) => {
                 let near = text::did_you_mean(name, unknown.iter().map(String::as_str));
-                let near = near.map(|near| format!(" (is it {}?)", text::quoted(near))).unwrap_or_default();
-                return Err(Mismatch::missing(name, &near));
+                return Err(Mismatch::missing(name, near));
             }
         };
         Ok((name.clone(), value))
     });
-    Ok(Value::Map(Mismatch::all(converted)?.into_iter().collect()))
+    Ok(Value::object(Mismatch::all(converted)?.into_iter().collect()))
 }
 
 fn unknown(site: Site, name: &str, cx: &mut Cx) -> Failed {

@@ -4,88 +4,47 @@ use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
 use super::diagnostic::REDACTED;
+use super::number::Number;
 use super::text;
 
 /// How deep lists and maps may be nested in a value.
 pub const MAX_DEPTH: usize = 64;
 
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone)]
 pub enum Value {
     Null,
     Bool(bool),
     Number(Number),
     String(String),
-    List(Vec<Value>),
+    List(Vec<Value>, Typing),
     /// Sorted, without doubles.
     Set(Vec<Value>),
-    Map(BTreeMap<String, Value>),
+    Map(BTreeMap<String, Value>, Typing),
     /// A value that must not be shown. Never directly inside another one.
     Secret(Box<Value>),
 }
 
-/// Whole numbers are exact; others are floating point, always finite.
-#[derive(Debug, Clone, Copy, PartialEq)]
-pub enum Number {
-    Whole(i128),
-    Real(f64),
+/// Whether the elements of a list or map share one type. It decides how they are converted.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Typing {
+    /// OpenTofu's list or map.
+    Uniform,
+    /// OpenTofu's tuple or object, which is what `[…]` and `{…}` make.
+    Mixed,
 }
 
-/// Beyond this a floating point number does not stand for one whole number.
-const LARGEST_EXACT: f64 = 9_007_199_254_740_992.0;
-
-impl Number {
-    /// `None` for infinities and what is no number.
-    pub fn from_f64(number: f64) -> Option<Self> {
-        if !number.is_finite() {
-            return None;
-        }
-        // Within the exact range the conversion loses nothing.
-        #[allow(clippy::cast_possible_truncation)]
-        Some(if number.fract() == 0.0 && number.abs() <= LARGEST_EXACT {
-            Self::Whole(number as i128)
-        } else {
-            Self::Real(number)
-        })
-    }
-
-    pub fn as_f64(self) -> f64 {
-        match self {
-            Self::Whole(number) => number as f64,
-            Self::Real(number) => number,
-        }
-    }
-
-    pub fn as_whole(self) -> Option<i128> {
-        match self {
-            Self::Whole(number) => Some(number),
-            Self::Real(_) => None,
-        }
-    }
-
-    pub fn parse(text: &str) -> Option<Self> {
-        let text = text.trim();
-        if let Ok(whole) = text.parse::<i128>() {
-            return Some(Self::Whole(whole));
-        }
-        let plain = text.chars().all(|c| c.is_ascii_digit() || "+-.eE".contains(c));
-        if plain { text.parse().ok().and_then(Self::from_f64) } else { None }
-    }
-}
-
-impl PartialOrd for Number {
-    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+/// Unlike OpenTofu's, this ignores [`Typing`], so that `var.hosts == []` is true for an empty list.
+impl PartialEq for Value {
+    fn eq(&self, other: &Self) -> bool {
         match (self, other) {
-            (Self::Whole(a), Self::Whole(b)) => Some(a.cmp(b)),
-            _ => self.as_f64().partial_cmp(&other.as_f64()),
-        }
-    }
-}
-
-impl std::fmt::Display for Number {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self {
-            Self::Whole(number) => number.fmt(f),
-            Self::Real(number) => number.fmt(f),
+            (Self::Null, Self::Null) => true,
+            (Self::Bool(a), Self::Bool(b)) => a == b,
+            (Self::Number(a), Self::Number(b)) => a == b,
+            (Self::String(a), Self::String(b)) => a == b,
+            (Self::List(a, _), Self::List(b, _)) | (Self::Set(a), Self::Set(b)) => a == b,
+            (Self::Map(a, _), Self::Map(b, _)) => a == b,
+            (Self::Secret(a), Self::Secret(b)) => a == b,
+            _ => false,
         }
     }
 }
@@ -110,7 +69,36 @@ impl From<bool> for Value {
 
 impl Value {
     pub fn whole(number: usize) -> Self {
-        Self::Number(Number::Whole(number as i128))
+        Self::Number(Number::from(number as i128))
+    }
+
+    /// The items must have one type.
+    pub fn list(items: Vec<Self>) -> Self {
+        Self::List(items, Typing::Uniform)
+    }
+
+    pub fn tuple(items: Vec<Self>) -> Self {
+        Self::List(items, Typing::Mixed)
+    }
+
+    pub fn object(items: BTreeMap<String, Self>) -> Self {
+        Self::Map(items, Typing::Mixed)
+    }
+
+    /// The elements of a list or set.
+    pub fn items(&self) -> Option<&[Self]> {
+        match self {
+            Self::List(items, _) | Self::Set(items) => Some(items),
+            _ => None,
+        }
+    }
+
+    pub fn typing(&self) -> Typing {
+        match self {
+            Self::List(_, typing) | Self::Map(_, typing) => *typing,
+            Self::Set(_) => Typing::Uniform,
+            _ => Typing::Mixed,
+        }
     }
 
     /// Marks a value as one that must not be shown. That there is none is no secret.
@@ -135,9 +123,11 @@ impl Value {
     fn without_marks(self) -> Self {
         match self {
             Self::Secret(inner) => inner.without_marks(),
-            Self::List(items) => Self::List(items.into_iter().map(Self::without_marks).collect()),
+            Self::List(items, typing) => Self::List(items.into_iter().map(Self::without_marks).collect(), typing),
             Self::Set(items) => Self::Set(items.into_iter().map(Self::without_marks).collect()),
-            Self::Map(items) => Self::Map(items.into_iter().map(|(key, item)| (key, item.without_marks())).collect()),
+            Self::Map(items, typing) => {
+                Self::Map(items.into_iter().map(|(key, item)| (key, item.without_marks())).collect(), typing)
+            }
             plain => plain,
         }
     }
@@ -145,8 +135,8 @@ impl Value {
     pub fn holds_secret(&self) -> bool {
         match self {
             Self::Secret(_) => true,
-            Self::List(items) | Self::Set(items) => items.iter().any(Self::holds_secret),
-            Self::Map(items) => items.values().any(Self::holds_secret),
+            Self::List(items, _) | Self::Set(items) => items.iter().any(Self::holds_secret),
+            Self::Map(items, _) => items.values().any(Self::holds_secret),
             _ => false,
         }
     }
@@ -158,9 +148,9 @@ impl Value {
             Self::Bool(_) => "bool",
             Self::Number(_) => "number",
             Self::String(_) => "string",
-            Self::List(_) => "list",
+            Self::List(_, _) => "list",
             Self::Set(_) => "set",
-            Self::Map(_) => "map",
+            Self::Map(_, _) => "map",
             Self::Secret(inner) => inner.type_name(),
         }
     }
@@ -172,9 +162,9 @@ impl Value {
             Self::Bool(value) => value.to_string(),
             Self::Number(number) => format!("the number {number}"),
             Self::String(value) => format!("the string {}", text::quoted(value)),
-            Self::List(items) => format!("a list of {}", items.len()),
+            Self::List(items, _) => format!("a list of {}", items.len()),
             Self::Set(items) => format!("a set of {}", items.len()),
-            Self::Map(items) => format!("a map of {}", items.len()),
+            Self::Map(items, _) => format!("a map of {}", items.len()),
             Self::Secret(_) => REDACTED.to_owned(),
         }
     }
@@ -192,7 +182,7 @@ impl Value {
 
     pub fn to_number(&self) -> Option<Number> {
         match self {
-            Self::Number(number) => Some(*number),
+            Self::Number(number) => Some(number.clone()),
             Self::String(value) => Number::parse(value),
             Self::Secret(inner) => inner.to_number(),
             _ => None,
@@ -220,34 +210,52 @@ impl Value {
             })
         };
         match self {
+            Self::Number(number) => (HEAD + number.weight(), 0),
             Self::String(value) => (HEAD + value.len() as u64, 0),
-            Self::List(items) | Self::Set(items) => of(&mut items.iter().map(|item| (0, item))),
-            Self::Map(items) => of(&mut items.iter().map(|(key, item)| (key.len() as u64, item))),
+            Self::List(items, _) | Self::Set(items) => of(&mut items.iter().map(|item| (0, item))),
+            Self::Map(items, _) => of(&mut items.iter().map(|(key, item)| (key.len() as u64, item))),
             Self::Secret(inner) => inner.measure(),
             _ => (HEAD, 0),
         }
     }
 
-    /// A set: sorted, without doubles.
+    /// A set in OpenTofu's order: null comes last, and collections are sorted by [`Self::sort_key`].
     pub fn set_of(mut items: Vec<Self>) -> Self {
         items.sort_by(Self::order);
         items.dedup();
+        let is_collection = |item: &Self| matches!(item, Self::List(..) | Self::Set(_) | Self::Map(..));
+        items.sort_by_cached_key(|item| (*item == Self::Null, is_collection(item).then(|| item.sort_key())));
         Self::Set(items)
+    }
+
+    fn sort_key(&self) -> String {
+        let entries: String = match self {
+            Self::Null => return "~".to_owned(),
+            Self::Bool(value) => return if *value { "T" } else { "F" }.to_owned(),
+            Self::Number(number) => return number.to_string(),
+            Self::String(value) => return format!("{value:?}"),
+            Self::Secret(inner) => return inner.sort_key(),
+            Self::List(items, _) | Self::Set(items) => items.iter().map(|item| item.sort_key() + ";").collect(),
+            Self::Map(items, _) => {
+                items.iter().map(|(key, item)| format!("{key:?}:") + &item.sort_key() + ";").collect()
+            }
+        };
+        format!("[{entries}]")
     }
 
     /// Some order over all values, strings among themselves by bytes and numbers by size.
     pub fn order(&self, other: &Self) -> Ordering {
         match (self, other) {
             (Self::String(a), Self::String(b)) => a.cmp(b),
-            (Self::Number(a), Self::Number(b)) => a.partial_cmp(b).unwrap_or(Ordering::Equal),
+            (Self::Number(a), Self::Number(b)) => a.cmp(b),
             (Self::Bool(a), Self::Bool(b)) => a.cmp(b),
-            (Self::List(a) | Self::Set(a), Self::List(b) | Self::Set(b)) => a
+            (Self::List(a, _) | Self::Set(a), Self::List(b, _) | Self::Set(b)) => a
                 .iter()
                 .zip(b)
                 .map(|(a, b)| a.order(b))
                 .find(|order| order.is_ne())
                 .unwrap_or_else(|| a.len().cmp(&b.len())),
-            (Self::Map(a), Self::Map(b)) => a
+            (Self::Map(a, _), Self::Map(b, _)) => a
                 .iter()
                 .zip(b)
                 .map(|((a_key, a), (b_key, b))| a_key.cmp(b_key).then_with(|| a.order(b)))
@@ -259,48 +267,16 @@ impl Value {
         }
     }
 
-    /// Every text in it that must not be shown, when the whole is secret.
+    /// Every text in it that must not be shown, when the whole is secret. Keys are not collected: a key such as
+    /// `password` would be cut out of every message. Errors leave out the keys of a secret map instead.
     pub fn collect_texts(&self, into: &mut Vec<String>) {
         match self {
             Self::Null | Self::Bool(_) => {}
             Self::Number(number) => into.push(number.to_string()),
             Self::String(value) => into.push(value.clone()),
-            Self::List(items) | Self::Set(items) => items.iter().for_each(|item| item.collect_texts(into)),
-            Self::Map(items) => items.values().for_each(|item| item.collect_texts(into)),
+            Self::List(items, _) | Self::Set(items) => items.iter().for_each(|item| item.collect_texts(into)),
+            Self::Map(items, _) => items.values().for_each(|item| item.collect_texts(into)),
             Self::Secret(inner) => inner.collect_texts(into),
-        }
-    }
-
-    pub fn to_json(&self) -> serde_json::Value {
-        match self {
-            Self::Null => serde_json::Value::Null,
-            Self::Bool(value) => (*value).into(),
-            Self::Number(Number::Whole(number)) => i64::try_from(*number)
-                .map(serde_json::Value::from)
-                .or_else(|_| u64::try_from(*number).map(serde_json::Value::from))
-                .unwrap_or_else(|_| (*number as f64).into()),
-            Self::Number(Number::Real(number)) => (*number).into(),
-            Self::String(value) => value.as_str().into(),
-            Self::List(items) | Self::Set(items) => items.iter().map(Self::to_json).collect(),
-            Self::Map(items) => items.iter().map(|(key, item)| (key.clone(), item.to_json())).collect(),
-            Self::Secret(inner) => inner.to_json(),
-        }
-    }
-
-    pub fn from_json(value: &serde_json::Value) -> Self {
-        match value {
-            serde_json::Value::Null => Self::Null,
-            serde_json::Value::Bool(value) => Self::Bool(*value),
-            serde_json::Value::Number(number) => number
-                .as_i128()
-                .map(Number::Whole)
-                .or_else(|| number.as_f64().and_then(Number::from_f64))
-                .map_or(Self::Null, Self::Number),
-            serde_json::Value::String(value) => Self::String(value.clone()),
-            serde_json::Value::Array(items) => Self::List(items.iter().map(Self::from_json).collect()),
-            serde_json::Value::Object(items) => {
-                Self::Map(items.iter().map(|(key, item)| (key.clone(), Self::from_json(item))).collect())
-            }
         }
     }
 }

@@ -9,11 +9,12 @@ use hcl_edit::Ident;
 use hcl_edit::expr::Expression;
 use hcl_edit::structure::{Block, Structure};
 
+use super::constant;
 use super::diagnostic::{Failed, Reports};
 use super::eval::{Cx, site_of};
 use super::json;
 use super::load::GivenOnLine;
-use super::mismatch::{Mismatch, Step, Told, Wrong, name_of};
+use super::mismatch::{Mismatch, Step, Told, Wrong};
 use super::parse;
 use super::rule::SpecRule;
 use super::scan;
@@ -22,6 +23,7 @@ use super::source::{self, FileId, Shown, Site, Sources};
 use super::text;
 use super::types::Type;
 use super::value::Value;
+use crate::units::has_extension;
 
 /// What a variable's name in the environment starts with.
 const PREFIX: &str = "QUORATE_VAR_";
@@ -96,7 +98,7 @@ pub fn read_files(
 ) -> Files {
     let mut files = Files::default();
     let mut read = |path: &Path, piped: Option<&Result<Vec<u8>, String>>| {
-        let says_json = path.extension().is_some_and(|extension| extension == "json");
+        let says_json = has_extension(path, "json");
         // A pipe has no name that would tell.
         let is_json = |text: &Vec<u8>| text.trim_ascii_start().starts_with(b"{");
         let looks_like_json = piped.is_some_and(|text| text.as_ref().is_ok_and(is_json));
@@ -304,7 +306,7 @@ fn default_of(
         ));
     };
     let site = site_of(declaration.file, expression, section.site);
-    let value = written_out(expression, site, secret, cx)?;
+    let value = constant::evaluate(expression, site, secret, cx)?;
     note_secrets(&value, secret, cx);
     let value = value.marked(secret);
     kind.unwrap_or(&Type::Any).convert(value).map_err(|mismatch| {
@@ -341,7 +343,7 @@ fn raw_value(
         Raw::Value(value) => return Ok(value.clone()),
         Raw::Expression(file, expression) => {
             let site = site_of(*file, expression.as_ref(), cx.sources.whole(*file));
-            return written_out(expression, site, secret, cx);
+            return constant::evaluate(expression, site, secret, cx);
         }
         Raw::Text(text) => text,
     };
@@ -360,7 +362,7 @@ fn raw_value(
     let parsed = if scan::scan(inside).faults.is_empty() { hcl_edit::parser::parse_expr(inside).ok() } else { None };
     match parsed {
         Some(expression) => {
-            let value = constant(&expression);
+            let value = constant::evaluate_text(&expression, inside, cx);
             value.ok_or_else(|| {
                 let why = "a value written as in a spec is needed, with text in quotes, and without names and functions; single quotes around all \
                            of it keep them from the shell: -var 'NAME=[\"a\", \"b\"]'";
@@ -373,60 +375,6 @@ fn raw_value(
                 "it cannot be read as a value; write it as in a spec, such as [\"a\", \"b\"] or { key = \"value\" }";
             Err(report_given(&declaration.name, &given.origin, why, cx))
         }
-    }
-}
-
-/// A value without names and functions, as in Terraform: what could fail could also show a part of a secret.
-fn written_out(expression: &Expression, site: Site, secret: bool, cx: &mut Cx) -> Result<Value, Failed> {
-    constant(expression).ok_or_else(|| {
-        not_written_out(expression, site, secret, cx);
-        Failed
-    })
-}
-
-/// Reports each part that is none, where it stands.
-fn not_written_out(expression: &Expression, site: Site, secret: bool, cx: &mut Cx) {
-    let parts: Vec<&Expression> = match expression {
-        Expression::Array(items) => items.iter().collect(),
-        Expression::Object(items) => items.iter().map(|(_, value)| value.expr()).collect(),
-        _ => Vec::new(),
-    };
-    let wrong: Vec<&Expression> = parts.into_iter().filter(|part| constant(part).is_none()).collect();
-    for part in &wrong {
-        not_written_out(part, site_of(site.file, *part, site), secret, cx);
-    }
-    if wrong.is_empty() {
-        let seen = cx.sources.written(site);
-        // A password without its quotes.
-        cx.secrets.extend(secret.then(|| seen.to_owned()));
-        let is_word = matches!(expression, Expression::Variable(_));
-        let detail = if is_word || text::is_unquoted(seen) {
-            format!("Text stands in quotes: \"{seen}\".")
-        } else {
-            "A value of a variable is written out: no names, functions or operators. Use locals for those.".to_owned()
-        };
-        cx.reports.error(SpecRule::VariableValue, site, "Not a plain value", detail);
-    }
-}
-
-/// The value of an expression that is written out, and so cannot fail.
-fn constant(expression: &Expression) -> Option<Value> {
-    match expression {
-        Expression::Null(_) => Some(Value::Null),
-        Expression::Bool(value) => Some(Value::Bool(*value.value())),
-        Expression::Number(number) => super::value::Number::parse(&number.value().to_string()).map(Value::Number),
-        Expression::String(value) => Some(Value::String(value.value().clone())),
-        Expression::Parenthesis(inner) => constant(inner.inner()),
-        Expression::HeredocTemplate(heredoc) => {
-            let literals = heredoc.template.iter().map(|element| element.as_literal().map(|text| text.as_str()));
-            literals.collect::<Option<String>>().map(Value::String)
-        }
-        Expression::Array(items) => items.iter().map(constant).collect::<Option<Vec<_>>>().map(Value::List),
-        Expression::Object(items) => {
-            let items = items.iter().map(|(key, value)| Some((name_of(key)?.to_owned(), constant(value.expr())?)));
-            items.collect::<Option<BTreeMap<_, _>>>().map(Value::Map)
-        }
-        _ => None,
     }
 }
 
@@ -509,15 +457,13 @@ fn hcl_values(file: FileId, cx: &mut Cx) -> Vec<(String, Given)> {
 fn json_values(file: FileId, cx: &mut Cx) -> Vec<(String, Given)> {
     let text = cx.sources.text(file);
     match serde_json::from_str::<serde_json::Value>(text) {
-        Ok(serde_json::Value::Object(items)) => {
+        Ok(serde_json::Value::Object(_)) => {
             let places: BTreeMap<String, Range<usize>> = json::parts(text).into_iter().filter_map(named).collect();
-            let whole = cx.sources.whole(file);
-            let given = |name: &str, value| {
-                let place = places.get(name).map(|place| Site { file, start: place.start, end: place.end });
-                let origin = Origin::File { site: place.unwrap_or(whole) };
-                Given { raw: Raw::Value(Value::from_json(value)), origin }
+            let given = |place: Range<usize>| {
+                let origin = Origin::File { site: Site { file, start: place.start, end: place.end } };
+                Given { raw: Raw::Value(json::decode(&text[place])), origin }
             };
-            items.iter().map(|(name, value)| (name.clone(), given(name, value))).collect()
+            places.into_iter().map(|(name, place)| (name, given(place))).collect()
         }
         Ok(_) => {
             let detail = "A variable file in JSON is one object: { \"name\": value }.";
@@ -596,5 +542,7 @@ const AUTO: [&str; 2] = [".auto.hclvars", ".auto.hclvars.json"];
 
 /// Whether a file of the directory holds variable values that are read without being asked for.
 pub fn is_auto_file(path: &Path) -> bool {
-    path.file_name().and_then(|name| name.to_str()).is_some_and(|name| AUTO.iter().any(|ending| name.ends_with(ending)))
+    path.file_name()
+        .and_then(|name| name.to_str())
+        .is_some_and(|name| AUTO.iter().any(|ending| name.to_ascii_lowercase().ends_with(ending)))
 }

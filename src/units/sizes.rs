@@ -6,6 +6,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::quantity::Quantity;
+
 /// A number of bytes. Shown in binary steps (KB = 1,024 bytes), as etcd and `df -h` do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
 #[serde(transparent)]
@@ -15,6 +17,20 @@ impl Bytes {
     #[must_use]
     pub const fn mebi(count: u64) -> Self {
         Self(count * 1024 * 1024)
+    }
+
+    /// Parses `20GB`, `1.5 GiB`, `512Mi` or `1024`. Every unit is a power of 1,024.
+    pub(crate) fn parse(text: &str) -> Option<Self> {
+        let (quantity, "") = Quantity::parse(text)? else { return None };
+        let shift = match quantity.unit.to_ascii_uppercase().as_str() {
+            "" | "B" if !text.contains('.') => 0,
+            "K" | "KB" | "KI" | "KIB" => 10,
+            "M" | "MB" | "MI" | "MIB" => 20,
+            "G" | "GB" | "GI" | "GIB" => 30,
+            "T" | "TB" | "TI" | "TIB" => 40,
+            _ => return None,
+        };
+        quantity.times(1 << shift).map(Self)
     }
 }
 
@@ -35,7 +51,7 @@ impl fmt::Display for Bytes {
     }
 }
 
-/// A span of time as a spec writes it: `500ms`, `10s`, `2m`, `1h30m`. Never negative, at most a week.
+/// A span of time as a spec writes it: `500ms`, `10s`, `2m`, `1h30m`, `1.5h`, `5 min`. Never negative, at most a week.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct Span(Duration);
@@ -114,27 +130,24 @@ fn read_time(text: &str) -> Result<Duration, Unread> {
     let mut total = 0u64; // milliseconds
     let mut last_unit = u64::MAX;
     while !rest.is_empty() {
-        let digits = rest.bytes().take_while(u8::is_ascii_digit).count();
-        let number: u64 = rest[..digits].parse().map_err(|_| wrong())?;
-        rest = &rest[digits..];
-        let letters = rest.bytes().take_while(u8::is_ascii_alphabetic).count();
-        let unit = match &rest[..letters] {
-            "ms" => 1,
-            "s" => 1000,
-            "m" => 60_000,
-            "h" => 3_600_000,
-            "d" => 86_400_000,
+        let quantity;
+        (quantity, rest) = Quantity::parse(rest).ok_or_else(wrong)?;
+        let unit = match quantity.unit {
+            "ms" | "msec" => 1,
+            "s" | "sec" | "secs" | "second" | "seconds" => 1000,
+            "m" | "min" | "mins" | "minute" | "minutes" => 60_000,
+            "h" | "hr" | "hrs" | "hour" | "hours" => 3_600_000,
+            "d" | "day" | "days" => 86_400_000,
             _ => return Err(wrong()),
         };
-        if unit >= last_unit {
+        let too_long = || Unread::TooLong(text.to_owned());
+        let part = quantity.times(unit).ok_or_else(too_long)?;
+        // Less than a millisecond would silently become no time at all.
+        if unit >= last_unit || (part == 0 && !quantity.is_zero()) {
             return Err(wrong());
         }
         last_unit = unit;
-        rest = &rest[letters..];
-        total = number
-            .checked_mul(unit)
-            .and_then(|part| total.checked_add(part))
-            .ok_or_else(|| Unread::TooLong(text.to_owned()))?;
+        total = total.checked_add(part).ok_or_else(too_long)?;
     }
     Ok(Duration::from_millis(total))
 }
@@ -232,6 +245,35 @@ mod tests {
     }
 
     #[test]
+    fn sizes_take_fractions_and_kubernetes_units() {
+        for (text, bytes) in [
+            ("7", 7),
+            ("20GB", 20 << 30),
+            ("512 MiB", 512 << 20),
+            ("8Gi", 8 << 30),
+            ("512Mi", 512 << 20),
+            ("1.5GB", 3 << 29),
+            ("1.1k", 1126),
+        ] {
+            assert_eq!(Bytes::parse(text), Some(Bytes(bytes)), "{text}");
+        }
+        for bad in ["", "GB", ".GB", "-1GB", "1.5", "1,5GB", "1GB 2MB", "20XB", "99999999999GB", "18446744073709551616"]
+        {
+            assert_eq!(Bytes::parse(bad), None, "{bad}");
+        }
+    }
+
+    #[test]
+    fn durations_take_fractions_spaces_and_long_units() {
+        for (text, usual) in
+            [("1.5h", "1h30m"), ("10 s", "10s"), ("5min", "5m"), ("1 hour 30 minutes", "1h30m"), ("0.25s", "250ms")]
+        {
+            assert_eq!(text.parse::<Span>().unwrap().to_string(), usual);
+        }
+        assert_eq!("30 days".parse(), Ok(Age::from_days(30)));
+    }
+
+    #[test]
     fn a_span_of_any_length_is_read_back_as_it_is_written() {
         for duration in [Duration::MAX, Duration::from_secs(9 * 86_400), Duration::from_nanos(1_500_000_001)] {
             let span = Span::from(duration);
@@ -257,9 +299,22 @@ mod tests {
             assert_eq!(text.parse::<Span>().unwrap().to_string(), text);
         }
         assert_eq!("0".parse::<Span>().unwrap(), Span::default());
-        for bad in
-            ["", "10", "s", "-1s", "1s1s", "1s2m", "1y", "8d", "99999999999999999999s", "1.5s", "18446744073709551615d"]
-        {
+        for bad in [
+            "",
+            "10",
+            "s",
+            "-1s",
+            "1s1s",
+            "1s2m",
+            "1y",
+            "8d",
+            "99999999999999999999s",
+            "1.5.5s",
+            "0.1ms",
+            "1 0s",
+            "5M",
+            "18446744073709551615d",
+        ] {
             assert!(bad.parse::<Span>().is_err(), "{bad}");
         }
     }

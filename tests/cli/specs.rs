@@ -41,6 +41,10 @@ fn a_spec_is_validated_with_its_variables() {
     assert_eq!(json["diagnostics"][0]["rule"], "spec-value");
     let said = stderr(&run(&folder, &["validate", "-var=etcd_version=latest"]));
     assert!(said.ends_with("More about it: quorate explain spec-value\n"), "{said}");
+    let said = stderr(&run(&folder, &["validate", "-var=etcd_version=3.2"]));
+    assert!(said.contains("\"3.2.32\""), "{said}");
+    let said = stderr(&run(&folder, &["apply", "-var", "password", "hunter2"]));
+    assert!(said.contains("NAME=VALUE") && !said.contains("hunter2"), "{said}");
 }
 
 /// Whatever a command ends with, it says where to read on, and there is something to read.

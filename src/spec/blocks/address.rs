@@ -53,6 +53,8 @@ fn dns_name(name: &str) -> Result<(), String> {
     if name.len() > LONGEST_NAME {
         return Err(format!("is longer than {LONGEST_NAME} characters."));
     }
+    // A trailing dot makes the name absolute. It is kept, because it changes how the name is resolved.
+    let name = name.strip_suffix('.').unwrap_or(name);
     for label in name.split('.') {
         let plain = label.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-');
         if label.is_empty() || label.len() > LONGEST_LABEL || !plain || label.starts_with('-') || label.ends_with('-') {
@@ -137,6 +139,7 @@ mod tests {
             ("fd00:0:0::1", "fd00::1"),
             ("Etcd-0.Example.org", "etcd-0.example.org"),
             ("localhost", "localhost"),
+            ("etcd-0.example.org.", "etcd-0.example.org."),
         ] {
             assert_eq!(host(given).as_deref(), Ok(wanted));
         }
@@ -171,7 +174,8 @@ mod tests {
             "224.0.0.1",
             &long,
             ".",
-            "a.",
+            "a..",
+            "10.0.0.1.",
             "-a.b",
         ] {
             assert!(host(bad).is_err(), "{bad:?}");

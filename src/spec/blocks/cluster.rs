@@ -15,7 +15,7 @@ use super::super::text;
 use super::connection::{self, Declared};
 use super::shared::Taken;
 use super::{client, drift, member, policies, release, runtime, settings};
-use crate::units::{ClusterName, MemberName, Minor, NameError, Version};
+use crate::units::{ClusterName, MemberName, Minor, NameError, Version, VersionError};
 
 pub const KNOWN: Known = Known {
     attributes: &["version", "via", "settings"],
@@ -106,8 +106,26 @@ fn parts(
 
 fn version(section: &Section, allowed: PreReleases, cx: &mut Cx) -> Option<Version> {
     section.require("version", "version = \"3.5.33\"", cx);
-    let Placed { value, site } = section.parsed::<Version>("version", SpecRule::Value, "Bad version", cx)?;
-    may_be_named(&value, allowed, site, cx).then_some(value)
+    let Placed { value, site } = section.text("version", cx)?;
+    parse_version(&value, site, cx).filter(|version| may_be_named(version, allowed, site, cx))
+}
+
+/// Parses a release, with or without the `v` of upstream's tags.
+fn parse_version(text: &str, site: Site, cx: &mut Cx) -> Option<Version> {
+    let detail = match text.parse() {
+        Ok(version) => return Some(version),
+        Err(VersionError::LeadingV { rest, .. }) => return rest.parse().ok(),
+        Err(VersionError::MinorOnly { seen }) if let Some(latest) = latest_patch(&seen, cx) => {
+            format!("\"{seen}\" is a minor version, not a release. Write \"{latest}\", its latest known patch.")
+        }
+        Err(error) => sentence(&error.to_string()),
+    };
+    cx.reports.error(SpecRule::Value, site, "Bad version", detail);
+    None
+}
+
+fn latest_patch(minor: &str, cx: &Cx) -> Option<Version> {
+    cx.names.latest?(minor.parse().ok()?)
 }
 
 const ARCHITECTURES: [&str; 5] = ["amd64", "arm64", "ppc64le", "s390x", "x86_64"];
@@ -143,16 +161,12 @@ fn via(section: &Section, allowed: PreReleases, cx: &mut Cx) -> BTreeMap<Minor, 
             wrong_type(site, "a release on the way", "a string, such as \"3.4.45\"", &value, cx);
             continue;
         };
-        let version = match text.parse::<Version>() {
-            Ok(version) if may_be_named(&version, allowed, site, cx) => version,
-            Ok(_) => continue,
-            Err(error) => {
-                cx.reports.error(SpecRule::Value, site, "Bad version", sentence(&error.to_string()));
-                continue;
-            }
+        let Some(version) = parse_version(&text, site, cx).filter(|version| may_be_named(version, allowed, site, cx))
+        else {
+            continue;
         };
         let minor = version.minor();
-        if key != minor.to_string() {
+        if key.strip_prefix('v').unwrap_or(&key) != minor.to_string() {
             let detail = format!("{} is not the minor of {version}: write \"{minor}\".", text::quoted(&key));
             cx.reports.error(SpecRule::Value, site, "Bad key", detail);
         } else {

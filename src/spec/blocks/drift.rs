@@ -34,7 +34,7 @@ pub fn read(file: FileId, block: &Block, cx: &mut Cx) -> DriftPolicy {
 
 fn ignored(section: &Section, cx: &mut Cx) -> BTreeSet<String> {
     let Some(Placed { value, site }) = section.plain_value("ignore", cx) else { return BTreeSet::new() };
-    let (Value::List(items) | Value::Set(items)) = &value else {
+    let (Value::List(items, _) | Value::Set(items)) = &value else {
         wrong_type(site, "ignore", "a list of names of checks", &value, cx);
         return BTreeSet::new();
     };

@@ -113,8 +113,8 @@ fn elements(section: &Section, cx: &mut Cx) -> Option<Vec<(String, Value)>> {
         return None;
     };
     let elements: Option<Vec<(String, Value)>> = match &value {
-        Value::Map(items) => Some(items.iter().map(|(key, value)| (key.clone(), value.clone())).collect()),
-        Value::List(items) | Value::Set(items) if items.iter().any(|item| matches!(item, Value::Map(_))) => {
+        Value::Map(items, _) => Some(items.iter().map(|(key, value)| (key.clone(), value.clone())).collect()),
+        Value::List(items, _) | Value::Set(items) if items.iter().any(|item| matches!(item, Value::Map(..))) => {
             let detail =
                 format!("Members need names: write {{ for one in {} : one.name => one }}.", of_names(site, cx));
             cx.reports.error(SpecRule::Type, site, "Wrong type", detail);
@@ -124,7 +124,7 @@ fn elements(section: &Section, cx: &mut Cx) -> Option<Vec<(String, Value)>> {
             let each = |item: &Value| item.to_text().map(|key| (key, item.clone()));
             items.iter().map(each).collect()
         }
-        Value::List(_) => {
+        Value::List(..) => {
             let detail = "A list has no keys to name members by: use toset([…]), or a map { name = address }.";
             cx.reports.error(SpecRule::Type, site, "Wrong type", detail);
             return None;

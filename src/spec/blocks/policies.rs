@@ -206,44 +206,11 @@ pub fn wait(section: &Section, name: &str, cx: &mut Cx) -> Option<Span> {
 fn size(section: &Section, name: &str, cx: &mut Cx) -> Option<Bytes> {
     let Placed { value, site } = section.plain_value(name, cx)?;
     let read = match &value {
-        Value::String(text) => parse_size(text),
-        other => {
-            other.to_number().and_then(super::super::value::Number::as_whole).and_then(|size| u64::try_from(size).ok())
-        }
+        Value::String(text) => Bytes::parse(text),
+        other => other.to_number().and_then(|number| number.to_integer()).map(Bytes),
     };
     if read.is_none() {
         wrong_type(site, name, "a size such as \"20GB\" or \"512 MB\", or a number of bytes", &value, cx);
     }
-    read.map(Bytes)
-}
-
-/// `20GB`, `512 MiB`, `1024`: in binary steps, as sizes are shown.
-fn parse_size(text: &str) -> Option<u64> {
-    let digits = text.bytes().take_while(u8::is_ascii_digit).count();
-    let (number, unit) = text.split_at(digits);
-    let number: u64 = number.parse().ok()?;
-    let shift = match unit.trim().to_ascii_uppercase().as_str() {
-        "" | "B" => 0,
-        "K" | "KB" | "KIB" => 10,
-        "M" | "MB" | "MIB" => 20,
-        "G" | "GB" | "GIB" => 30,
-        "T" | "TB" | "TIB" => 40,
-        _ => return None,
-    };
-    number.checked_mul(1 << shift)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn sizes_are_read_as_they_are_shown() {
-        assert_eq!(parse_size("20GB"), Some(20 << 30));
-        assert_eq!(parse_size("512 MiB"), Some(512 << 20));
-        assert_eq!(parse_size("7"), Some(7));
-        for bad in ["", "GB", "-1GB", "1.5GB", "20XB", "99999999999GB", "18446744073709551616"] {
-            assert_eq!(parse_size(bad), None, "{bad}");
-        }
-    }
+    read
 }

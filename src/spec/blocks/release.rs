@@ -148,7 +148,7 @@ fn digests(section: &Section, version: Option<&Version>, cx: &mut Cx) -> BTreeMa
         }
         return digests;
     }
-    let Value::Map(_) = value else {
+    let Value::Map(..) = value else {
         wrong_type(site, "sha256", "a digest, or a map of digests by \"VERSION-ARCH\"", &value, cx);
         return digests;
     };

@@ -7,6 +7,7 @@ use super::super::load::UnfitSetting;
 use super::super::rule::SpecRule;
 use super::super::section::{Placed, Section, check_characters};
 use super::super::source::Site;
+use super::super::takes::Takes;
 use super::super::text;
 use super::super::value::Value;
 use crate::units::Version;
@@ -61,6 +62,7 @@ pub fn read(section: &Section, version: Option<&Version>, is_managed: bool, cx: 
                 cx.reports.error(SpecRule::Limits, site, "Value too long", detail);
             }
             Ok(Some(text)) => {
+                let text = known.unwrap_or(Takes::Text).normalize(&key, text);
                 if let Some(needed) = known.and_then(|takes| takes.refuses(&text)) {
                     let detail =
                         format!("{key} is {needed}; this is {}. Etcd would not start with it.", text::quoted(&text));
@@ -155,7 +157,7 @@ fn in_dashes(key: &str) -> String {
 fn flag_text(value: &Value) -> Result<Option<String>, String> {
     match value {
         Value::Null => Ok(None),
-        Value::List(items) | Value::Set(items) => {
+        Value::List(items, _) | Value::Set(items) => {
             let mut texts = Vec::new();
             for item in items {
                 let text =

@@ -2,6 +2,8 @@
 //! reports say what failed, at the very expression that failed. Work and memory are bounded; nothing here reads the
 //! clock, the environment or the network.
 
+mod branch;
+mod literals;
 mod operate;
 mod scope;
 mod template;
@@ -11,18 +13,19 @@ mod unused;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use hcl_edit::Span;
-use hcl_edit::expr::{Array, Conditional, Expression, ForExpr, FuncCall, Object, ObjectKey};
+use hcl_edit::expr::{Array, Expression, ForExpr, FuncCall, Object, ObjectKey};
+use hcl_edit::{Formatted, Span};
 
 pub use scope::{Each, Scope};
 
 use super::diagnostic::{Failed, Reports};
-use super::functions;
+use super::functions::{self, Arguments};
 use super::load::Names;
+use super::number::Number;
 use super::rule::SpecRule;
 use super::source::{FileId, Site, Sources};
 use super::text;
-use super::value::{MAX_DEPTH, Number, Value};
+use super::value::{MAX_DEPTH, Value};
 
 /// What all expressions of one spec may use together: about the bytes of all values made on the way.
 const BUDGET: u64 = 64 * 1024 * 1024;
@@ -108,12 +111,12 @@ impl Evaluator<'_, '_> {
         match expression {
             Expression::Null(_) => Ok(Value::Null),
             Expression::Bool(value) => Ok(Value::Bool(*value.value())),
-            Expression::Number(number) => self.number(number.value()),
+            Expression::Number(number) => self.number(number),
             Expression::String(value) => Ok(Value::String(value.value().clone())),
             Expression::Array(array) => self.array(array),
             Expression::Object(object) => self.object(object),
             Expression::StringTemplate(template) => self.string_template(template),
-            Expression::HeredocTemplate(heredoc) => self.template(&heredoc.template),
+            Expression::HeredocTemplate(heredoc) => self.heredoc(heredoc),
             Expression::Parenthesis(inner) => self.eval(inner.inner()),
             Expression::Variable(name) => self.bare_name(name.value().as_str()),
             Expression::Conditional(conditional) => self.conditional(conditional),
@@ -153,22 +156,24 @@ impl Evaluator<'_, '_> {
         Ok(())
     }
 
-    fn number(&mut self, number: &hcl_edit::Number) -> Outcome {
-        let value = number
-            .as_i64()
-            .map(i128::from)
-            .or_else(|| number.as_u64().map(i128::from))
-            .map(Number::Whole)
-            .or_else(|| number.as_f64().and_then(Number::from_f64));
-        value
+    /// Parses the literal again, because the parser keeps only 64 bits of it.
+    fn number(&mut self, number: &Formatted<hcl_edit::Number>) -> Outcome {
+        let written = number.as_repr().map_or_else(|| number.value().to_string(), |repr| repr.to_string());
+        // Spaces and comments may separate a minus from its digits.
+        let digits = written.rsplit([' ', '\t', '/']).next().unwrap_or_default();
+        let is_detached = written.starts_with('-') && !digits.starts_with('-');
+        Number::parse(digits)
+            .map(|number| if is_detached { number.negated() } else { number })
             .map(Value::Number)
-            .ok_or_else(|| self.error(SpecRule::Expression, self.outer, "Number out of range", "It is too large."))
+            .ok_or_else(|| {
+                self.error(SpecRule::Expression, self.outer, "Number out of range", "It is too large or too small.")
+            })
     }
 
     fn array(&mut self, array: &Array) -> Outcome {
         let items: Vec<Outcome> = array.iter().map(|item| self.eval(item)).collect();
         // Collected in two steps, so that every failing element is reported, not only the first.
-        Ok(Value::List(items.into_iter().collect::<Result<_, _>>()?))
+        Ok(Value::tuple(items.into_iter().collect::<Result<_, _>>()?))
     }
 
     fn object(&mut self, object: &Object) -> Outcome {
@@ -189,12 +194,13 @@ impl Evaluator<'_, '_> {
                 _ => failed = true,
             }
         }
-        if failed { Err(Failed) } else { Ok(Value::Map(items)) }
+        if failed { Err(Failed) } else { Ok(Value::object(items)) }
     }
 
     fn object_key(&mut self, key: &ObjectKey) -> Result<String, Failed> {
         match key {
             ObjectKey::Ident(name) => Ok(name.as_str().to_owned()),
+            ObjectKey::Expression(Expression::Null(_)) => Ok("null".to_owned()),
             ObjectKey::Expression(expression) => {
                 let value = self.eval(expression)?;
                 let site = self.site(expression);
@@ -215,22 +221,6 @@ impl Evaluator<'_, '_> {
         }
         let detail = || format!("This is {}; a key of a map is a string.", value.show());
         value.to_text().ok_or_else(|| self.error(SpecRule::Type, site, "Wrong type of key", detail()))
-    }
-
-    fn conditional(&mut self, conditional: &Conditional) -> Outcome {
-        let site = self.site(&conditional.cond_expr);
-        let (then, otherwise) = (&conditional.true_expr, &conditional.false_expr);
-        let condition = self.eval(&conditional.cond_expr);
-        let chosen = condition.as_ref().map_err(|failed| *failed).and_then(|condition| {
-            let chosen = self.expect_bool(site, condition, "The condition before ?")?;
-            Ok((chosen, condition.holds_secret()))
-        });
-        let (taken, other) = if matches!(chosen, Ok((false, _))) { (otherwise, then) } else { (then, otherwise) };
-        let passed = self.pass_over(other);
-        match chosen {
-            Ok((_, secret)) => self.eval(taken).and_then(|value| passed.map(|()| value.marked(secret))),
-            Err(failed) => self.pass_over(taken).and(Err(failed)),
-        }
     }
 
     fn expect_bool(&mut self, site: Site, value: &Value, what: &str) -> Result<bool, Failed> {
@@ -255,9 +245,9 @@ impl Evaluator<'_, '_> {
         let function = self.function(call);
         // Where there is no such function its arguments may be wrong as well: say it now.
         let arguments = self.arguments(call);
-        let (function, (arguments, sites, secret)) = (function?, arguments?);
-        let site = self.site(call);
-        let result = functions::call(function, arguments, &sites, site, self.cx)?;
+        let (function, arguments) = (function?, arguments?);
+        let (site, secret) = (self.site(call), arguments.secret);
+        let result = functions::call(function, arguments, site, self.cx)?;
         Ok(result.marked(secret))
     }
 
@@ -278,7 +268,7 @@ impl Evaluator<'_, '_> {
         Err(self.error(SpecRule::UnknownName, site, "Unknown function", detail))
     }
 
-    fn arguments(&mut self, call: &FuncCall) -> Result<(Vec<Value>, Vec<Site>, bool), Failed> {
+    fn arguments(&mut self, call: &FuncCall) -> Result<Arguments, Failed> {
         let mut values = Vec::new();
         let mut sites = Vec::new();
         let mut failed = false;
@@ -293,7 +283,7 @@ impl Evaluator<'_, '_> {
             let (value, secret) = value.open();
             any_secret |= secret;
             match value {
-                Value::List(items) | Value::Set(items) if index == last && call.args.expand_final() => {
+                Value::List(items, _) | Value::Set(items) if index == last && call.args.expand_final() => {
                     sites.extend(std::iter::repeat_n(site, items.len()));
                     values.extend(items);
                 }
@@ -309,47 +299,7 @@ impl Evaluator<'_, '_> {
                 }
             }
         }
-        if failed { Err(Failed) } else { Ok((values, sites, any_secret)) }
-    }
-
-    /// `try(a, b, …)`: the first that does not fail.
-    fn try_each(&mut self, call: &FuncCall) -> Outcome {
-        let before = self.cx.reports.count();
-        for argument in call.args.iter() {
-            let result = self.eval(argument);
-            if result.is_ok() {
-                return result;
-            }
-            if self.cx.budget > 0 {
-                self.cx.reports.forget_after(before);
-            }
-        }
-        let site = self.site(call);
-        Err(self.error(
-            SpecRule::Expression,
-            site,
-            "try() failed",
-            "Every one of its expressions fails. Give it a last one that cannot.",
-        ))
-    }
-
-    fn can(&mut self, call: &FuncCall) -> Outcome {
-        let arguments: Vec<&Expression> = call.args.iter().collect();
-        let [argument] = arguments.as_slice() else {
-            let site = self.site(call);
-            return Err(self.error(
-                SpecRule::Expression,
-                site,
-                "Wrong number of arguments",
-                "can() takes one expression.",
-            ));
-        };
-        let before = self.cx.reports.count();
-        let fine = self.eval(argument).is_ok();
-        if self.cx.budget > 0 {
-            self.cx.reports.forget_after(before);
-        }
-        Ok(Value::Bool(fine))
+        if failed { Err(Failed) } else { Ok(Arguments { values, sites, secret: any_secret }) }
     }
 
     fn for_expr(&mut self, expression: &ForExpr) -> Outcome {
@@ -396,7 +346,7 @@ impl Evaluator<'_, '_> {
 
     fn for_result(&mut self, expression: &ForExpr, rows: Vec<(Value, Value)>) -> Outcome {
         let Some(key_expr) = &expression.key_expr else {
-            return Ok(Value::List(rows.into_iter().map(|(_, value)| value).collect()));
+            return Ok(Value::tuple(rows.into_iter().map(|(_, value)| value).collect()));
         };
         let site = self.site(key_expr);
         let mut grouped: BTreeMap<String, Vec<Value>> = BTreeMap::new();
@@ -416,21 +366,21 @@ impl Evaluator<'_, '_> {
             Some(only) if !expression.grouping => (key, only),
             last => {
                 group.extend(last);
-                (key, Value::List(group))
+                (key, Value::tuple(group))
             }
         });
-        Ok(Value::Map(items.collect()))
+        Ok(Value::object(items.collect()))
     }
 
     /// The keys and values that `for` goes through.
     fn pairs_of(&mut self, site: Site, collection: Value) -> Result<Vec<(Value, Value)>, Failed> {
         let shown = collection.show();
         match collection.open().0 {
-            Value::List(items) => {
+            Value::List(items, _) => {
                 Ok(items.into_iter().enumerate().map(|(at, item)| (Value::whole(at), item)).collect())
             }
             Value::Set(items) => Ok(items.into_iter().map(|item| (item.clone(), item)).collect()),
-            Value::Map(items) => Ok(items.into_iter().map(|(key, item)| (Value::String(key), item)).collect()),
+            Value::Map(items, _) => Ok(items.into_iter().map(|(key, item)| (Value::String(key), item)).collect()),
             _ => {
                 let detail = format!("\"for\" goes through a list, set or map; this is {shown}.");
                 Err(self.error(SpecRule::Type, site, "Wrong type", detail))

@@ -1,25 +1,19 @@
-//! Templates: `"${…}"`, `%{ if … }`, `%{ for … }`, and `~` that strips the space beside it.
+//! Templates: `"${…}"`, `%{ if … }` and `%{ for … }`, in quotes or in a heredoc.
 
 use hcl_edit::expr::Expression;
-use hcl_edit::template::{Directive, Element, ForDirective, IfDirective, StringTemplate, Strip, Template};
+use hcl_edit::template::{Directive, Element, ForDirective, HeredocTemplate, IfDirective, StringTemplate};
 
 use super::super::diagnostic::Failed;
 use super::super::rule::SpecRule;
 use super::super::value::Value;
+use super::literals::{Literals, Quoting};
 use super::{Evaluator, Outcome};
 
 /// A text under way, and whether anything secret went into it.
-#[derive(Default)]
 struct Text {
+    literals: Literals,
     text: String,
     secret: bool,
-}
-
-/// What the markers around a run of elements strip.
-#[derive(Clone, Copy, Default)]
-struct Edges {
-    strip_start: bool,
-    strip_end: bool,
 }
 
 impl Evaluator<'_, '_> {
@@ -29,35 +23,27 @@ impl Evaluator<'_, '_> {
         if let [Element::Interpolation(only)] = elements.as_slice() {
             return self.eval(&only.expr);
         }
-        self.render(&elements)
+        self.render(&elements, Quoting::Quoted)
     }
 
-    pub(super) fn template(&mut self, template: &Template) -> Outcome {
-        let elements: Vec<&Element> = template.iter().collect();
-        self.render(&elements)
+    pub(super) fn heredoc(&mut self, heredoc: &HeredocTemplate) -> Outcome {
+        let is_indented = self.cx.sources.written(self.site(heredoc)).starts_with("<<-");
+        let elements: Vec<&Element> = heredoc.template.iter().collect();
+        self.render(&elements, if is_indented { Quoting::IndentedHeredoc } else { Quoting::Heredoc })
     }
 
-    fn render(&mut self, elements: &[&Element]) -> Outcome {
-        let mut text = Text::default();
-        self.elements(elements, Edges::default(), &mut text)?;
+    fn render(&mut self, elements: &[&Element], quoting: Quoting) -> Outcome {
+        let mut text = Text { literals: self.literals(elements, quoting)?, text: String::new(), secret: false };
+        self.elements(elements, &mut text)?;
         Ok(Value::String(text.text).marked(text.secret))
     }
 
-    fn elements(&mut self, elements: &[&Element], edges: Edges, out: &mut Text) -> Result<(), Failed> {
+    fn elements(&mut self, elements: &[&Element], out: &mut Text) -> Result<(), Failed> {
         let mut result = Ok(());
-        for (index, element) in elements.iter().enumerate() {
-            let before = index.checked_sub(1).and_then(|index| elements.get(index));
-            let after = elements.get(index + 1);
+        for element in elements {
             let done = match element {
                 Element::Literal(literal) => {
-                    let mut literal = literal.value().as_str();
-                    if before.map_or(edges.strip_start, |element| closing_strip(element)) {
-                        literal = literal.trim_start();
-                    }
-                    if after.map_or(edges.strip_end, |element| opening_strip(element)) {
-                        literal = literal.trim_end();
-                    }
-                    out.text.push_str(literal);
+                    out.text.push_str(out.literals.get(&self.site(literal).start).map_or("", String::as_str));
                     Ok(())
                 }
                 Element::Interpolation(interpolation) => self.interpolation(&interpolation.expr, out),
@@ -93,21 +79,14 @@ impl Evaluator<'_, '_> {
         let site = self.site(&opening.cond_expr);
         let condition = self.eval(&opening.cond_expr)?;
         out.secret |= condition.holds_secret();
-        let end = directive.endif_expr.strip;
-        let (template, strip_start, strip_end) = if self.expect_bool(site, &condition, "The condition after if")? {
-            let next = directive.else_expr.as_ref().map_or(end, |otherwise| otherwise.strip);
-            if let Some(otherwise) = &directive.else_expr {
-                self.pass_over_template(&otherwise.template)?;
-            }
-            (&opening.template, opening.strip.strip_end(), next.strip_start())
-        } else if let Some(otherwise) = &directive.else_expr {
-            self.pass_over_template(&opening.template)?;
-            (&otherwise.template, otherwise.strip.strip_end(), end.strip_start())
-        } else {
-            return self.pass_over_template(&opening.template);
-        };
-        let elements: Vec<&Element> = template.iter().collect();
-        self.elements(&elements, Edges { strip_start, strip_end }, out)
+        let (then, otherwise) = (Some(&opening.template), directive.else_expr.as_ref().map(|branch| &branch.template));
+        let is_true = self.expect_bool(site, &condition, "The condition after if")?;
+        let (taken, other) = if is_true { (then, otherwise) } else { (otherwise, then) };
+        if let Some(other) = other {
+            self.pass_over_template(other)?;
+        }
+        let elements: Vec<&Element> = taken.into_iter().flat_map(|template| template.iter()).collect();
+        self.elements(&elements, out)
     }
 
     fn for_directive(&mut self, directive: &ForDirective, out: &mut Text) -> Result<(), Failed> {
@@ -116,10 +95,12 @@ impl Evaluator<'_, '_> {
         let collection = self.eval(&opening.collection_expr)?;
         let secret = collection.holds_secret();
         out.secret |= secret;
-        let edges =
-            Edges { strip_start: opening.strip.strip_end(), strip_end: directive.endfor_expr.strip.strip_start() };
         let elements: Vec<&Element> = opening.template.iter().collect();
-        for (key, value) in self.pairs_of(site, collection)? {
+        let pairs = self.pairs_of(site, collection)?;
+        if pairs.is_empty() {
+            return self.pass_over_directive(directive);
+        }
+        for (key, value) in pairs {
             self.spend(site, super::STEP)?;
             let mark = self.cx.scope.mark();
             if let Some(name) = &opening.key_var {
@@ -127,35 +108,11 @@ impl Evaluator<'_, '_> {
             }
             self.cx.scope.bind(opening.value_var.as_str(), value.marked(secret));
             let before = out.text.len();
-            let done = self.elements(&elements, edges, out);
+            let done = self.elements(&elements, out);
             self.cx.scope.unbind_to(mark);
             done?;
             self.spend(site, (out.text.len() - before) as u64)?;
         }
         Ok(())
     }
-}
-
-fn opening_strip(element: &Element) -> bool {
-    let strip = match element {
-        Element::Literal(_) => Strip::None,
-        Element::Interpolation(interpolation) => interpolation.strip,
-        Element::Directive(directive) => match directive.as_ref() {
-            Directive::If(directive) => directive.if_expr.strip,
-            Directive::For(directive) => directive.for_expr.strip,
-        },
-    };
-    strip.strip_start()
-}
-
-fn closing_strip(element: &Element) -> bool {
-    let strip = match element {
-        Element::Literal(_) => Strip::None,
-        Element::Interpolation(interpolation) => interpolation.strip,
-        Element::Directive(directive) => match directive.as_ref() {
-            Directive::If(directive) => directive.endif_expr.strip,
-            Directive::For(directive) => directive.endfor_expr.strip,
-        },
-    };
-    strip.strip_end()
 }

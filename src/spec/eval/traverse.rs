@@ -1,7 +1,7 @@
 //! Names, attributes, indexes and splats: `var.x`, `each.value.address`, `list[0]`, `members[*].name`.
 
+use hcl_edit::Decorated;
 use hcl_edit::expr::{Expression, Traversal, TraversalOperator};
-use hcl_edit::{Decorated, Span};
 
 use super::super::diagnostic::Failed;
 use super::super::rule::SpecRule;
@@ -203,15 +203,15 @@ impl Evaluator<'_, '_> {
 
     fn walk(&mut self, value: Value, operators: &[&Decorated<TraversalOperator>]) -> Outcome {
         let mut value = value;
-        for (index, operator) in operators.iter().enumerate() {
-            let site =
-                operator.span().map_or(self.outer, |span| Site { file: self.file, start: span.start, end: span.end });
-            let rest = &operators[index + 1..];
+        let mut rest = operators;
+        while let Some((operator, after)) = rest.split_first() {
+            let site = self.site(*operator);
+            rest = after;
             value = match operator.value() {
                 TraversalOperator::GetAttr(name) => self.attribute(site, value, name.as_str())?,
                 TraversalOperator::LegacyIndex(number) => {
                     let number = *number.value();
-                    self.element(site, value, &Value::Number(super::Number::Whole(i128::from(number))))?
+                    self.element(site, value, &Value::Number(i128::from(number).into()))?
                 }
                 TraversalOperator::Index(expression) => {
                     let key = self.eval(expression)?;
@@ -219,8 +219,16 @@ impl Evaluator<'_, '_> {
                     let key_site = self.site(expression);
                     self.element(key_site, value, &key)?.marked(secret)
                 }
-                TraversalOperator::AttrSplat(_) | TraversalOperator::FullSplat(_) => {
-                    return self.splat(site, value, rest);
+                TraversalOperator::FullSplat(_) => return self.splat(site, value, rest),
+                // The legacy `.*` applies only `.name` and `.0` to each element. A `[0]` indexes the result.
+                TraversalOperator::AttrSplat(_) => {
+                    let is_dotted = |operator: &&&Decorated<TraversalOperator>| {
+                        matches!(operator.value(), TraversalOperator::GetAttr(_) | TraversalOperator::LegacyIndex(_))
+                    };
+                    let each;
+                    (each, rest) = rest.split_at(rest.iter().take_while(is_dotted).count());
+                    let values = self.splat(site, value, each)?;
+                    self.afford(site, values)?
                 }
             };
         }
@@ -233,8 +241,9 @@ impl Evaluator<'_, '_> {
             return Err(self.error(SpecRule::Limits, site, "Nested too deep", detail));
         }
         let (value, secret) = value.open();
+        let typing = value.typing();
         let items = match value {
-            Value::List(items) | Value::Set(items) => items,
+            Value::List(items, _) | Value::Set(items) => items,
             Value::Null => Vec::new(),
             single => vec![single],
         };
@@ -242,13 +251,13 @@ impl Evaluator<'_, '_> {
         let items: Result<Vec<Value>, Failed> =
             items.into_iter().map(|item| self.walk(item.marked(secret), rest)).collect();
         self.splats -= 1;
-        Ok(Value::List(items?))
+        Ok(Value::List(items?, typing))
     }
 
     fn attribute(&mut self, site: Site, value: Value, name: &str) -> Outcome {
         let (value, secret) = value.open();
         match value {
-            Value::Map(mut items) => match items.remove(name) {
+            Value::Map(mut items, _) => match items.remove(name) {
                 Some(item) => Ok(item.marked(secret)),
                 None => Err(self.no_such_key(site, name, items.keys().map(String::as_str), secret)),
             },
@@ -276,9 +285,9 @@ impl Evaluator<'_, '_> {
     fn element(&mut self, site: Site, value: Value, key: &Value) -> Outcome {
         let (value, secret) = value.open();
         match value {
-            Value::List(mut items) => {
-                let index = key.to_number().and_then(super::Number::as_whole);
-                let found = index.and_then(|index| usize::try_from(index).ok()).filter(|index| *index < items.len());
+            Value::List(mut items, _) => {
+                let index = key.to_number().and_then(|number| number.to_integer::<usize>());
+                let found = index.filter(|index| *index < items.len());
                 match found {
                     Some(index) => Ok(items.swap_remove(index).marked(secret)),
                     None => {
@@ -291,7 +300,7 @@ impl Evaluator<'_, '_> {
                     }
                 }
             }
-            Value::Map(mut items) => {
+            Value::Map(mut items, _) => {
                 let name = self.key_text(site, key)?;
                 match items.remove(&name) {
                     Some(item) => Ok(item.marked(secret)),

@@ -25,6 +25,10 @@ impl Evaluator<'_, '_> {
         self.look(|names| names.turns(expression))
     }
 
+    pub(super) fn pass_over_directive(&mut self, directive: &ForDirective) -> Result<(), Failed> {
+        self.look(|names| names.visit_for_directive(directive))
+    }
+
     fn look(&mut self, visit: impl FnOnce(&mut Names<'_, '_, '_>)) -> Result<(), Failed> {
         let outer = self.outer;
         let mut names = Names { evaluator: self, result: Ok(()) };
@@ -113,12 +117,10 @@ impl Visit for Names<'_, '_, '_> {
     }
 
     fn visit_func_call(&mut self, node: &FuncCall) {
-        // What they are for is that something in them may fail.
-        if matches!(node.name.name.as_str(), "try" | "can") && !node.name.is_namespaced() {
-            return;
+        if node.name.is_namespaced() || !matches!(node.name.name.as_str(), "try" | "can") {
+            let known = self.evaluator.function(node).map(drop);
+            self.note(known);
         }
-        let known = self.evaluator.function(node).map(drop);
-        self.note(known);
         visit_func_args(self, &node.args);
     }
 

@@ -2,8 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use super::super::value::{MAX_DEPTH, Number, Value};
-use super::{Call, Function, Wrong, function, strings, strings_to_list, wrong};
+use super::super::number::Number;
+use super::super::text::graphemes;
+use super::super::types::Type;
+use super::super::unify::{common_type, type_of};
+use super::super::value::{MAX_DEPTH, Typing, Value};
+use super::convert::to_collection;
+use super::numbers::in_range;
+use super::{Call, Function, Wrong, function, strings_to_list, wrong};
 
 /// The longest list that `range` makes, as in Terraform.
 const MAX_RANGE: usize = 1024;
@@ -11,45 +17,35 @@ const MAX_RANGE: usize = 1024;
 pub const ALL: &[Function] = &[
     function("alltrue", 1, Some(1), |call| Ok(bools(call)?.into_iter().all(|value| value).into())),
     function("anytrue", 1, Some(1), |call| Ok(bools(call)?.into_iter().any(|value| value).into())),
-    function("coalesce", 1, None, |call| {
-        let found = call.take_all().into_iter().find(|value| *value != Value::Null && *value != Value::from(""));
-        found.ok_or_else(|| wrong(0, "All of its arguments are null or empty."))
-    }),
+    function("coalesce", 1, None, coalesce),
     function("coalescelist", 1, None, |call| {
-        for index in 0..call.count() {
-            let items = call.list(index)?;
-            if !items.is_empty() {
-                return Ok(Value::List(items));
-            }
-        }
-        Err(wrong(0, "All of its arguments are empty."))
+        let lists = (0..call.count()).map(|index| Ok((call.ordered_list(index)?, call.typing(index))));
+        let found = lists.collect::<Result<Vec<_>, Wrong>>()?.into_iter().find(|(items, _)| !items.is_empty());
+        found
+            .map(|(items, typing)| Value::List(items, typing))
+            .ok_or_else(|| wrong(0, "All of its arguments are empty."))
     }),
     function("compact", 1, Some(1), |call| {
-        let items = call.list(0)?;
-        Ok(Value::List(items.into_iter().filter(|item| *item != Value::Null && *item != Value::from("")).collect()))
+        let texts = call.list_of(0, "string", Value::to_text)?;
+        Ok(strings_to_list(texts.into_iter().flatten().filter(|text| !text.is_empty())))
     }),
-    function("concat", 1, None, |call| {
-        let mut all = Vec::new();
-        for index in 0..call.count() {
-            all.extend(call.list(index)?);
-        }
-        Ok(Value::List(all))
-    }),
+    function("concat", 1, None, concat),
     function("contains", 2, Some(2), |call| {
         let wanted = call.take(1);
         Ok(call.list(0)?.contains(&wanted).into())
     }),
     function("distinct", 1, Some(1), |call| {
-        let items = call.list(0)?;
+        let list = to_collection(call, Type::List)?;
+        let items = list.items().ok_or_else(|| call.needs(0, "list"))?;
         let mut in_order: Vec<usize> = (0..items.len()).collect();
         in_order.sort_by(|a, b| items[*a].order(&items[*b]).then(a.cmp(b)));
         in_order.dedup_by(|later, first| items[*later] == items[*first]);
         in_order.sort_unstable();
-        Ok(Value::List(in_order.into_iter().map(|index| items[index].clone()).collect()))
+        Ok(Value::list(in_order.into_iter().map(|index| items[index].clone()).collect()))
     }),
     function("element", 2, Some(2), |call| {
         let index = call.whole(1)?;
-        let mut items = call.list(0)?;
+        let mut items = call.ordered_list(0)?;
         if items.is_empty() {
             return Err(wrong(0, "An empty list has no elements."));
         }
@@ -60,35 +56,24 @@ pub const ALL: &[Function] = &[
     function("flatten", 1, Some(1), |call| {
         let mut flat = Vec::new();
         flatten(call.list(0)?, &mut flat, 0);
-        Ok(Value::List(flat))
+        Ok(Value::tuple(flat))
     }),
     function("index", 2, Some(2), |call| {
         let wanted = call.take(1);
-        let found = call.list(0)?.iter().position(|item| *item == wanted);
+        let found = call.ordered_list(0)?.iter().position(|item| *item == wanted);
         found.map(Value::whole).ok_or_else(|| wrong(1, "The list does not hold this."))
     }),
-    function("keys", 1, Some(1), |call| Ok(strings_to_list(call.map(0)?.into_keys()))),
+    function("keys", 1, Some(1), |call| {
+        Ok(Value::List(call.map(0)?.into_keys().map(Value::String).collect(), call.typing(0)))
+    }),
     function("length", 1, Some(1), |call| match call.take(0) {
-        Value::List(items) | Value::Set(items) => Ok(Value::whole(items.len())),
-        Value::Map(items) => Ok(Value::whole(items.len())),
-        Value::String(text) => Ok(strings::length(&text)),
+        Value::List(items, _) | Value::Set(items) => Ok(Value::whole(items.len())),
+        Value::Map(items, _) => Ok(Value::whole(items.len())),
+        Value::String(text) => Ok(Value::whole(graphemes(&text).count())),
         other => Err(wrong(0, format!("A {} has no length.", other.type_name()))),
     }),
-    function("lookup", 2, Some(3), |call| {
-        let key = call.text(1)?;
-        let default = (call.count() == 3).then(|| call.take(2));
-        let found = call.map(0)?.remove(&key).or(default);
-        found.ok_or_else(|| wrong(1, "The map has no such key, and there is no third argument to use instead."))
-    }),
-    function("merge", 1, None, |call| {
-        let mut all = BTreeMap::new();
-        for index in 0..call.count() {
-            if call.type_of(index) != "null" {
-                all.extend(call.map(index)?);
-            }
-        }
-        Ok(Value::Map(all))
-    }),
+    function("lookup", 2, Some(3), lookup),
+    function("merge", 0, None, merge),
     function("one", 1, Some(1), |call| {
         let mut items = call.list(0)?;
         match items.len() {
@@ -98,12 +83,14 @@ pub const ALL: &[Function] = &[
         }
     }),
     function("range", 1, Some(3), range),
-    function("reverse", 1, Some(1), |call| Ok(Value::List(call.list(0)?.into_iter().rev().collect()))),
+    function("reverse", 1, Some(1), |call| Ok(Value::List(call.list(0)?.into_iter().rev().collect(), call.typing(0)))),
     function("slice", 3, Some(3), |call| {
         let (start, end) = (usize::try_from(call.whole(1)?), usize::try_from(call.whole(2)?));
-        let items = call.list(0)?;
+        let items = call.ordered_list(0)?;
         match (start, end) {
-            (Ok(start), Ok(end)) if start <= end && end <= items.len() => Ok(Value::List(items[start..end].to_vec())),
+            (Ok(start), Ok(end)) if start <= end && end <= items.len() => {
+                Ok(Value::List(items[start..end].to_vec(), call.typing(0)))
+            }
             _ => Err(wrong(1, format!("Start and end must be within the list, which has {} elements.", items.len()))),
         }
     }),
@@ -113,60 +100,96 @@ pub const ALL: &[Function] = &[
         Ok(strings_to_list(texts))
     }),
     function("sum", 1, Some(1), |call| {
-        let items = call.list(0)?;
-        let numbers: Option<Vec<Number>> = items.iter().map(Value::to_number).collect();
-        let numbers = numbers.ok_or_else(|| wrong(0, "A list of numbers is needed here; one element is none."))?;
-        sum(&numbers).map(Value::Number).ok_or_else(|| wrong(0, "The sum is out of range."))
+        let numbers: Option<Vec<Number>> = call.list_of(0, "number", Value::to_number)?.into_iter().collect();
+        let numbers = numbers.filter(|numbers| !numbers.is_empty());
+        let numbers = numbers.ok_or_else(|| wrong(0, "The list must have at least one number, and no null."))?;
+        in_range(numbers.iter().try_fold(Number::ZERO, |sum, number| sum.checked_add(number)))
     }),
-    function("values", 1, Some(1), |call| Ok(Value::List(call.map(0)?.into_values().collect()))),
+    function("values", 1, Some(1), |call| Ok(Value::List(call.map(0)?.into_values().collect(), call.typing(0)))),
     function("zipmap", 2, Some(2), |call| {
-        let (keys, values) = (call.texts(0)?, call.list(1)?);
+        let (keys, values) = (call.texts(0)?, call.ordered_list(1)?);
         if keys.len() != values.len() {
             return Err(wrong(1, format!("There are {} keys and {} values.", keys.len(), values.len())));
         }
-        Ok(Value::Map(keys.into_iter().zip(values).collect()))
+        Ok(Value::Map(keys.into_iter().zip(values).collect(), call.typing(1)))
     }),
 ];
 
+/// Null counts as false.
 fn bools(call: &mut Call) -> Result<Vec<bool>, Wrong> {
-    let bools: Option<Vec<bool>> = call.list(0)?.iter().map(Value::to_bool).collect();
-    bools.ok_or_else(|| wrong(0, "A list of bools is needed here; one element is none."))
+    Ok(call.list_of(0, "bool", Value::to_bool)?.into_iter().map(|value| value == Some(true)).collect())
+}
+
+fn coalesce(call: &mut Call) -> Result<Value, Wrong> {
+    let mixed = || wrong(0, "The arguments cannot be converted to one type.");
+    let common = common_type(&call.arguments).ok_or_else(mixed)?;
+    let found = call.arguments.drain(..).find(|value| *value != Value::Null && *value != Value::from(""));
+    common.convert(found.ok_or_else(|| wrong(0, "All of its arguments are null or empty."))?).map_err(|_| mixed())
+}
+
+/// The elements are converted to their common type only if no argument is a tuple.
+fn concat(call: &mut Call) -> Result<Value, Wrong> {
+    let are_uniform = call.arguments.iter().all(|list| list.typing() == Typing::Uniform);
+    let common = are_uniform.then(|| common_type(&call.arguments)).flatten();
+    let mut items = Vec::new();
+    for index in 0..call.count() {
+        items.extend(call.ordered_list(index)?);
+    }
+    let converted = common.unwrap_or(Type::Any).convert(Value::tuple(items));
+    converted.map_err(|_| wrong(0, "The elements cannot be converted to one type."))
+}
+
+fn lookup(call: &mut Call) -> Result<Value, Wrong> {
+    let (mut items, key) = (call.map(0)?, call.text(1)?);
+    if call.count() == 2 {
+        let missing = || wrong(1, "The map has no such key, and there is no third argument to use instead.");
+        return items.remove(&key).ok_or_else(missing);
+    }
+    let element = (call.typing(0) == Typing::Uniform).then(|| common_type(items.values())).flatten();
+    let default = element.unwrap_or(Type::Any).convert(call.take(2));
+    let default = default.map_err(|_| wrong(2, "The default must have the same type as the elements of the map."))?;
+    Ok(items.remove(&key).unwrap_or(default))
+}
+
+/// The result is uniform only if all arguments are, with the same type.
+fn merge(call: &mut Call) -> Result<Value, Wrong> {
+    let types: Vec<Type> = call.arguments.iter().map(type_of).collect();
+    let typing = if types.iter().all(|kind| matches!(kind, Type::Map(_)) && *kind == types[0]) {
+        Typing::Uniform
+    } else {
+        Typing::Mixed
+    };
+    let mut all = BTreeMap::new();
+    for index in 0..call.count() {
+        if call.arguments[index] != Value::Null {
+            all.extend(call.map(index)?);
+        }
+    }
+    Ok(Value::Map(all, typing))
 }
 
 fn flatten(items: Vec<Value>, into: &mut Vec<Value>, depth: usize) {
     for item in items {
         match item {
-            Value::List(inner) | Value::Set(inner) if depth <= MAX_DEPTH => flatten(inner, into, depth + 1),
+            Value::List(inner, _) | Value::Set(inner) if depth <= MAX_DEPTH => flatten(inner, into, depth + 1),
             single => into.push(single),
         }
     }
 }
 
-fn sum(numbers: &[Number]) -> Option<Number> {
-    let whole: Option<Vec<i128>> = numbers.iter().map(|number| number.as_whole()).collect();
-    let exact = whole.and_then(|whole| whole.into_iter().try_fold(0_i128, i128::checked_add));
-    exact.map(Number::Whole).or_else(|| Number::from_f64(numbers.iter().map(|number| number.as_f64()).sum()))
-}
-
 fn range(call: &mut Call) -> Result<Value, Wrong> {
-    let (start, end) = if call.count() == 1 { (0, call.whole(0)?) } else { (call.whole(0)?, call.whole(1)?) };
-    let step = match call.count() {
-        3 => call.whole(2)?,
-        _ if end < start => -1,
-        _ => 1,
-    };
-    if step == 0 {
-        return Err(wrong(2, "The step cannot be 0."));
+    let (start, end) =
+        if call.count() == 1 { (Number::ZERO, call.number(0)?) } else { (call.number(0)?, call.number(1)?) };
+    let step = if call.count() == 3 { call.number(2)? } else { Number::from(if end < start { -1 } else { 1 }) };
+    let direction = step.cmp(&Number::ZERO);
+    if direction.is_eq() || start.cmp(&end) == direction {
+        return Err(wrong(2, "The step must lead from the start toward the end."));
     }
-    let mut items = Vec::new();
-    let mut at = start;
-    while if step > 0 { at < end } else { at > end } {
-        if items.len() == MAX_RANGE {
-            return Err(Wrong { argument: None, detail: format!("A range has at most {MAX_RANGE} elements.") });
-        }
-        items.push(Value::Number(Number::Whole(at)));
-        let Some(next) = at.checked_add(step) else { break };
-        at = next;
+    let numbers = std::iter::successors(Some(start), |number| number.checked_add(&step));
+    let items: Vec<Value> =
+        numbers.take_while(|number| end.cmp(number) == direction).take(MAX_RANGE + 1).map(Value::Number).collect();
+    if items.len() > MAX_RANGE {
+        return Err(Wrong { argument: None, detail: format!("A range has at most {MAX_RANGE} elements.") });
     }
-    Ok(Value::List(items))
+    Ok(Value::list(items))
 }

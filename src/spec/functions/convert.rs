@@ -1,36 +1,36 @@
 //! Functions that convert between types.
 
+use super::super::types::Type;
+use super::super::unify::common_type;
 use super::super::value::Value;
-use super::{Function, function, wrong};
+use super::{Call, Function, Wrong, function, wrong};
 
 pub const ALL: &[Function] = &[
     function("sensitive", 1, Some(1), |call| Ok(call.take(0).into_secret())),
-    function("tobool", 1, Some(1), |call| match call.take(0) {
-        Value::Null => Ok(Value::Null),
-        value => value
-            .to_bool()
-            .map(Value::Bool)
-            .ok_or_else(|| wrong(0, "Only true, false, \"true\" and \"false\" are bools.")),
+    function("tobool", 1, Some(1), |call| {
+        Type::Bool.convert(call.take(0)).map_err(|_| wrong(0, "Only true, false, \"true\" and \"false\" are bools."))
     }),
-    function("tolist", 1, Some(1), |call| Ok(Value::List(call.list(0)?))),
-    function("tomap", 1, Some(1), |call| Ok(Value::Map(call.map(0)?))),
-    function("tonumber", 1, Some(1), |call| match call.take(0) {
-        Value::Null => Ok(Value::Null),
-        value => value.to_number().map(Value::Number).ok_or_else(|| wrong(0, "This cannot be read as a number.")),
+    function("tolist", 1, Some(1), |call| to_collection(call, Type::List)),
+    function("tomap", 1, Some(1), |call| to_collection(call, Type::Map)),
+    function("tonumber", 1, Some(1), |call| {
+        Type::Number.convert(call.take(0)).map_err(|_| wrong(0, "This cannot be read as a number."))
     }),
-    function("toset", 1, Some(1), |call| {
-        let items = call.list(0)?;
-        let same = items.windows(2).all(|pair| pair[0].type_name() == pair[1].type_name());
-        if same {
-            return Ok(Value::set_of(items));
-        }
-        let texts: Option<Vec<Value>> = items.iter().map(|item| item.to_text().map(Value::String)).collect();
-        texts.map(Value::set_of).ok_or_else(|| wrong(0, "The elements of a set have one type."))
-    }),
-    function("tostring", 1, Some(1), |call| match call.take(0) {
-        Value::Null => Ok(Value::Null),
-        value => {
-            value.to_text().map(Value::String).ok_or_else(|| wrong(0, format!("A {} is no text.", value.type_name())))
-        }
+    function("toset", 1, Some(1), |call| to_collection(call, Type::Set)),
+    function("tostring", 1, Some(1), |call| {
+        let refused = call.needs(0, "string, number or bool");
+        Type::String.convert(call.take(0)).map_err(|_| refused)
     }),
 ];
+
+/// Converts the first argument to a list, set or map of the type that its elements have in common.
+pub fn to_collection(call: &mut Call, collection: fn(Box<Type>) -> Type) -> Result<Value, Wrong> {
+    let wants_map = matches!(collection(Box::new(Type::Any)), Type::Map(_));
+    let element = match &call.arguments[0] {
+        Value::Null => return Ok(Value::Null),
+        Value::Map(items, _) if wants_map => common_type(items.values()),
+        Value::List(items, _) | Value::Set(items) if !wants_map => common_type(items),
+        _ => return Err(call.needs(0, if wants_map { "map" } else { "list" })),
+    };
+    let converted = element.and_then(|element| collection(Box::new(element)).convert(call.take(0)).ok());
+    converted.ok_or_else(|| wrong(0, "The elements cannot be converted to one type."))
+}

@@ -1,15 +1,18 @@
 //! JSON, base64 and digests.
 
 use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
+use base64::engine::general_purpose::{GeneralPurpose, PAD, STANDARD};
 use sha2::{Digest as _, Sha256};
 
+use super::super::json;
 use super::super::value::Value;
 use super::{Function, function, wrong};
 
 pub const ALL: &[Function] = &[
     function("base64decode", 1, Some(1), |call| {
-        let bytes = STANDARD.decode(call.text(0)?).map_err(|_| wrong(0, "This is not base64."))?;
+        let decoder = GeneralPurpose::new(&base64::alphabet::STANDARD, PAD.with_decode_allow_trailing_bits(true));
+        let bytes =
+            decoder.decode(call.text(0)?.replace(['\r', '\n'], "")).map_err(|_| wrong(0, "This is not base64."))?;
         let text = String::from_utf8(bytes).map_err(|_| wrong(0, "What it decodes to is not UTF-8 text."))?;
         Ok(Value::String(text))
     }),
@@ -17,11 +20,11 @@ pub const ALL: &[Function] = &[
     function("jsondecode", 1, Some(1), |call| {
         // The library refuses JSON that is nested deeper than 128.
         let text = call.text(0)?;
-        let json: serde_json::Value = serde_json::from_str(&text).map_err(|error| {
+        serde_json::from_str::<serde_json::Value>(&text).map_err(|error| {
             wrong(0, format!("This is not JSON: line {}, column {}.", error.line(), error.column()))
         })?;
-        Ok(Value::from_json(&json))
+        Ok(json::decode(&text))
     }),
-    function("jsonencode", 1, Some(1), |call| Ok(call.take(0).to_json().to_string().into())),
+    function("jsonencode", 1, Some(1), |call| Ok(json::encode(&call.take(0)).into())),
     function("sha256", 1, Some(1), |call| Ok(hex::encode(Sha256::digest(call.text(0)?)).into())),
 ];

@@ -1,23 +1,31 @@
 //! Files on the controller. Relative paths start at the directory of the spec.
 
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
+use super::super::diagnostic::REDACTED;
 use super::super::source;
 use super::super::text;
 use super::super::value::Value;
 use super::{Call, Function, Wrong, function, wrong};
 
 pub const ALL: &[Function] = &[
-    function("basename", 1, Some(1), |call| Ok(part(call, |path| path.file_name().map(|name| name.as_ref()))?.into())),
-    function("dirname", 1, Some(1), |call| Ok(part(call, Path::parent)?.into())),
+    function("basename", 1, Some(1), |call| Ok(base_name(&call.text(0)?).into())),
+    function("dirname", 1, Some(1), |call| Ok(dir_name(&call.text(0)?).into())),
     function("file", 1, Some(1), |call| {
         let path = resolve(call)?;
-        let failed = |why: String| wrong(0, format!("Cannot read {}: {why}", text::plain(&source::shown_path(&path))));
+        let shown = if call.secret { REDACTED.to_owned() } else { text::plain(&source::shown_path(&path)) };
+        let failed = |why: String| wrong(0, format!("Cannot read {shown}: {why}"));
         let bytes = source::read_bounded(&path).map_err(failed)?;
         let text = String::from_utf8(bytes).map_err(|_| failed("it is not UTF-8 text.".to_owned()))?;
         Ok(Value::String(text))
     }),
-    function("fileexists", 1, Some(1), |call| Ok(resolve(call)?.is_file().into())),
+    function("fileexists", 1, Some(1), |call| match resolve(call)?.metadata() {
+        Ok(found) if found.is_file() => Ok(true.into()),
+        Ok(_) => Err(wrong(0, "This path exists, but is not a regular file.")),
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(false.into()),
+        Err(error) => Err(wrong(0, format!("Cannot check this path: {error}."))),
+    }),
 ];
 
 fn resolve(call: &Call) -> Result<PathBuf, Wrong> {
@@ -31,7 +39,27 @@ fn resolve(call: &Call) -> Result<PathBuf, Wrong> {
     })
 }
 
-fn part(call: &Call, of: impl Fn(&Path) -> Option<&Path>) -> Result<String, Wrong> {
-    let given = call.text(0)?;
-    Ok(of(Path::new(&given)).map(|part| part.display().to_string()).unwrap_or_default())
+fn base_name(path: &str) -> &str {
+    let fallback = if path.is_empty() { "." } else { "/" };
+    path.rsplit('/').find(|part| !part.is_empty()).unwrap_or(fallback)
+}
+
+/// Everything before the last slash, with `.` and `..` resolved.
+fn dir_name(path: &str) -> String {
+    let is_absolute = path.starts_with('/');
+    let mut parts = Vec::new();
+    for part in path.rsplit_once('/').map_or("", |(dir, _)| dir).split('/') {
+        match part {
+            "" | "." => {}
+            ".." if is_absolute || parts.last().is_some_and(|last| *last != "..") => {
+                parts.truncate(parts.len().saturating_sub(1))
+            }
+            part => parts.push(part),
+        }
+    }
+    match parts.join("/") {
+        dir if is_absolute => format!("/{dir}"),
+        dir if dir.is_empty() => ".".to_owned(),
+        dir => dir,
+    }
 }

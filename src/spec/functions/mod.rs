@@ -1,4 +1,4 @@
-//! Functions, by the names and with the habits of Terraform's. All are pure but `file` and `fileexists`, which read
+//! Functions, by the names and with the results of OpenTofu's. All are pure but `file` and `fileexists`, which read
 //! below or beside the directory of the spec, bounded.
 
 mod collections;
@@ -7,6 +7,9 @@ mod encoding;
 mod files;
 mod network;
 mod numbers;
+mod patterns;
+mod printf;
+mod re2;
 mod strings;
 
 use std::collections::BTreeMap;
@@ -14,9 +17,10 @@ use std::path::Path;
 
 use super::diagnostic::Failed;
 use super::eval::{Cx, Outcome};
+use super::number::Number;
 use super::rule::SpecRule;
 use super::source::Site;
-use super::value::{Number, Value};
+use super::value::{Typing, Value};
 
 /// The longest text that one call may make.
 const MAX_TEXT: usize = 16 * 1024 * 1024;
@@ -40,8 +44,17 @@ const fn function(
 }
 
 /// The arguments of one call, without marks of secrecy: the result is marked by the caller.
+pub struct Arguments {
+    pub values: Vec<Value>,
+    pub sites: Vec<Site>,
+    /// Whether any of them is sensitive.
+    pub secret: bool,
+}
+
+/// What a function works with.
 pub struct Call<'a> {
     arguments: Vec<Value>,
+    secret: bool,
     dir: &'a Path,
     /// What a leading `~/` of a path stands for.
     home: Option<&'a str>,
@@ -66,6 +79,8 @@ fn tables() -> impl Iterator<Item = &'static Function> {
         .chain(files::ALL)
         .chain(network::ALL)
         .chain(numbers::ALL)
+        .chain(patterns::ALL)
+        .chain(printf::ALL)
 }
 
 pub fn find(name: &str) -> Option<&'static Function> {
@@ -78,14 +93,15 @@ pub fn names() -> impl Iterator<Item = &'static str> {
 }
 
 /// Calls a function; what is wrong is reported at the argument that it is about.
-pub fn call(function: &Function, arguments: Vec<Value>, sites: &[Site], whole: Site, cx: &mut Cx) -> Outcome {
+pub fn call(function: &Function, arguments: Arguments, whole: Site, cx: &mut Cx) -> Outcome {
+    let Arguments { values: arguments, sites, secret } = arguments;
     let count = arguments.len();
     if count < function.at_least || function.at_most.is_some_and(|most| count > most) {
         let detail = format!("{}() takes {}; here it has {count}.", function.name, expected_count(function));
         return Err(cx.reports.error(SpecRule::Expression, whole, "Wrong number of arguments", detail));
     }
     let home = cx.home.clone();
-    let mut call = Call { arguments, dir: cx.dir, home: home.as_deref() };
+    let mut call = Call { arguments, secret, dir: cx.dir, home: home.as_deref() };
     (function.run)(&mut call).map_err(|why| {
         let site = why.argument.and_then(|index| sites.get(index)).copied().unwrap_or(whole);
         report(function, site, why, cx)
@@ -114,10 +130,6 @@ impl Call<'_> {
         self.arguments.get_mut(index).map_or(Value::Null, |argument| std::mem::replace(argument, Value::Null))
     }
 
-    fn take_all(&mut self) -> Vec<Value> {
-        std::mem::take(&mut self.arguments)
-    }
-
     fn type_of(&self, index: usize) -> &'static str {
         self.arguments.get(index).map_or("null", Value::type_name)
     }
@@ -135,31 +147,56 @@ impl Call<'_> {
     }
 
     fn whole(&self, index: usize) -> Result<i128, Wrong> {
-        self.number(index)?.as_whole().ok_or_else(|| wrong(index, "A whole number is needed here."))
+        self.number(index)?.to_integer().ok_or_else(|| wrong(index, "A whole number is needed here."))
     }
 
+    fn typing(&self, index: usize) -> Typing {
+        self.arguments.get(index).map_or(Typing::Mixed, Value::typing)
+    }
+
+    /// The elements of a list or set.
     fn list(&mut self, index: usize) -> Result<Vec<Value>, Wrong> {
-        match self.arguments.get(index) {
-            Some(Value::List(_) | Value::Set(_)) => match self.take(index) {
-                Value::List(items) | Value::Set(items) => Ok(items),
-                _ => Ok(Vec::new()),
-            },
+        match self.arguments.get_mut(index) {
+            Some(Value::List(items, _) | Value::Set(items)) => Ok(std::mem::take(items)),
             _ => Err(self.needs(index, "list")),
         }
     }
 
+    /// The elements of a list, for functions that depend on their positions.
+    fn ordered_list(&mut self, index: usize) -> Result<Vec<Value>, Wrong> {
+        if let Some(Value::Set(_)) = self.arguments.get(index) {
+            return Err(wrong(index, "A list is needed here; this is a set. Convert it with tolist()."));
+        }
+        self.list(index)
+    }
+
+    /// The elements of a list or set, converted to one type. Null elements become `None`.
+    fn list_of<T>(
+        &mut self,
+        index: usize,
+        what: &str,
+        convert: fn(&Value) -> Option<T>,
+    ) -> Result<Vec<Option<T>>, Wrong> {
+        let converted = self.list(index)?.into_iter().enumerate().map(|(position, item)| {
+            let refused = || {
+                wrong(
+                    index,
+                    format!("Every element must be a {what}, but element {position} is a {}.", item.type_name()),
+                )
+            };
+            if item == Value::Null { Ok(None) } else { convert(&item).map(Some).ok_or_else(refused) }
+        });
+        converted.collect()
+    }
+
     fn texts(&mut self, index: usize) -> Result<Vec<String>, Wrong> {
-        let items = self.list(index)?;
-        let texts: Option<Vec<String>> = items.iter().map(Value::to_text).collect();
-        texts.ok_or_else(|| wrong(index, "A list of strings is needed here; one element is none."))
+        let texts: Option<Vec<String>> = self.list_of(index, "string", Value::to_text)?.into_iter().collect();
+        texts.ok_or_else(|| wrong(index, "Every element must be a string, but one is null."))
     }
 
     fn map(&mut self, index: usize) -> Result<BTreeMap<String, Value>, Wrong> {
-        match self.arguments.get(index) {
-            Some(Value::Map(_)) => match self.take(index) {
-                Value::Map(items) => Ok(items),
-                _ => Ok(BTreeMap::new()),
-            },
+        match self.arguments.get_mut(index) {
+            Some(Value::Map(items, _)) => Ok(std::mem::take(items)),
             _ => Err(self.needs(index, "map")),
         }
     }
@@ -175,5 +212,5 @@ fn affordable(bytes: usize) -> Result<(), Wrong> {
 }
 
 fn strings_to_list(texts: impl IntoIterator<Item = String>) -> Value {
-    Value::List(texts.into_iter().map(Value::String).collect())
+    Value::list(texts.into_iter().map(Value::String).collect())
 }

@@ -2,6 +2,8 @@
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
+use num_bigint::{BigInt, Sign};
+
 use super::super::value::Value;
 use super::{Call, Function, Wrong, function, wrong};
 
@@ -11,10 +13,10 @@ pub const ALL: &[Function] = &[function("cidrhost", 2, Some(2), cidr_host)];
 fn cidr_host(call: &mut Call) -> Result<Value, Wrong> {
     let not_a_network = || wrong(0, "A network such as \"10.0.0.0/24\" is needed here.");
     let network = call.text(0)?;
-    let host = call.whole(1)?;
+    let host: BigInt = call.number(1)?.to_integer().ok_or_else(|| wrong(1, "A whole number is needed here."))?;
     let (address, prefix) = network.split_once('/').ok_or_else(not_a_network)?;
-    let address: IpAddr = address.parse().map_err(|_| not_a_network())?;
-    let prefix: u32 = prefix.parse().map_err(|_| not_a_network())?;
+    let address: IpAddr = address.parse().ok().or_else(|| padded_ipv4(address)).ok_or_else(not_a_network)?;
+    let prefix: u32 = decimal(prefix).ok_or_else(not_a_network)?;
     let (bits, base) = match address {
         IpAddr::V4(address) => (32, u128::from(u32::from(address))),
         IpAddr::V6(address) => (128, u128::from(address)),
@@ -22,8 +24,8 @@ fn cidr_host(call: &mut Call) -> Result<Value, Wrong> {
     let host_bits = u32::checked_sub(bits, prefix).ok_or_else(not_a_network)?;
     // All ones in the host part; a shift by the full width would overflow.
     let mask = if host_bits == 128 { u128::MAX } else { (1_u128 << host_bits) - 1 };
-    let too_far = || wrong(1, format!("A /{prefix} network has no address with this number."));
-    let offset = if host >= 0 { u128::try_from(host).ok() } else { mask.checked_sub(host.unsigned_abs() - 1) };
+    let too_far = || wrong(1, "The network has no address with this number.");
+    let offset = u128::try_from(if host.sign() == Sign::Minus { host + mask + 1_u8 } else { host }).ok();
     let offset = offset.filter(|offset| *offset <= mask).ok_or_else(too_far)?;
     let made = (base & !mask) | offset;
     Ok(Value::String(if bits == 32 {
@@ -31,4 +33,14 @@ fn cidr_host(call: &mut Call) -> Result<Value, Wrong> {
     } else {
         Ipv6Addr::from(made).to_string()
     }))
+}
+
+/// An IPv4 address whose numbers may have leading zeros.
+fn padded_ipv4(text: &str) -> Option<IpAddr> {
+    let octets: Vec<u8> = text.split('.').map(decimal).collect::<Option<_>>()?;
+    <[u8; 4]>::try_from(octets).ok().map(IpAddr::from)
+}
+
+fn decimal<T: std::str::FromStr>(text: &str) -> Option<T> {
+    text.parse().ok().filter(|_| !text.starts_with('+'))
 }

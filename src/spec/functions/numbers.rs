@@ -1,48 +1,44 @@
 //! Functions on numbers.
 
-use super::super::value::{Number, Value};
+use num_bigint::{BigInt, Sign};
+
+use super::super::number::Number;
+use super::super::value::Value;
 use super::{Call, Function, Wrong, function, wrong};
 
+/// The digits of `parseint`. Up to base 36 the case does not matter.
+const DIGITS: &str = "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
+/// A longer number is out of range in every base.
+const MAX_DIGITS: usize = 4096;
+
 pub const ALL: &[Function] = &[
-    function("abs", 1, Some(1), |call| match call.number(0)? {
-        Number::Whole(number) => match number.checked_abs() {
-            Some(number) => Ok(Value::Number(Number::Whole(number))),
-            None => Err(wrong(0, "This number is out of range.")),
-        },
-        Number::Real(number) => real(number.abs()),
+    function("abs", 1, Some(1), |call| {
+        let number = call.number(0)?;
+        Ok(Value::Number(if number.is_negative() { number.negated() } else { number }))
     }),
-    function("ceil", 1, Some(1), |call| rounded(call, f64::ceil)),
-    function("floor", 1, Some(1), |call| rounded(call, f64::floor)),
-    function("max", 1, None, |call| extreme(call, |candidate, best| candidate > best)),
-    function("min", 1, None, |call| extreme(call, |candidate, best| candidate < best)),
-    function("parseint", 2, Some(2), |call| {
-        let radix = u32::try_from(call.whole(1)?).ok().filter(|radix| (2..=36).contains(radix));
-        let radix = radix.ok_or_else(|| wrong(1, "The base is a number from 2 to 36."))?;
-        let number = i128::from_str_radix(&call.text(0)?, radix);
-        number
-            .map(|number| Value::Number(Number::Whole(number)))
-            .map_err(|_| wrong(0, "This is no number in that base."))
-    }),
+    function("ceil", 1, Some(1), |call| in_range(call.number(0)?.ceil())),
+    function("floor", 1, Some(1), |call| in_range(call.number(0)?.floor())),
+    function("max", 1, None, |call| in_range(numbers(call)?.into_iter().max())),
+    function("min", 1, None, |call| in_range(numbers(call)?.into_iter().min())),
+    function("parseint", 2, Some(2), parse_int),
 ];
 
-fn real(number: f64) -> Result<Value, Wrong> {
-    Number::from_f64(number).map(Value::Number).ok_or_else(|| wrong(0, "This number is out of range."))
+pub fn in_range(number: Option<Number>) -> Result<Value, Wrong> {
+    number.map(Value::Number).ok_or_else(|| wrong(0, "The result is out of range."))
 }
 
-fn rounded(call: &Call, round: fn(f64) -> f64) -> Result<Value, Wrong> {
-    match call.number(0)? {
-        whole @ Number::Whole(_) => Ok(Value::Number(whole)),
-        Number::Real(number) => real(round(number)),
-    }
+fn numbers(call: &Call) -> Result<Vec<Number>, Wrong> {
+    (0..call.count()).map(|index| call.number(index)).collect()
 }
 
-fn extreme(call: &Call, better: fn(Number, Number) -> bool) -> Result<Value, Wrong> {
-    let mut best = call.number(0)?;
-    for index in 1..call.count() {
-        let candidate = call.number(index)?;
-        if better(candidate, best) {
-            best = candidate;
-        }
-    }
-    Ok(Value::Number(best))
+fn parse_int(call: &mut Call) -> Result<Value, Wrong> {
+    let Value::String(text) = &call.arguments[0] else { return Err(call.needs(0, "string")) };
+    let base = u32::try_from(call.whole(1)?).ok().filter(|base| (2..=62).contains(base));
+    let base = base.ok_or_else(|| wrong(1, "The base is a number from 2 to 62."))?;
+    let sign = if text.starts_with('-') { Sign::Minus } else { Sign::Plus };
+    let digit = |c: char| u8::try_from(DIGITS.find(if base <= 36 { c.to_ascii_lowercase() } else { c })?).ok();
+    let digits: Option<Vec<u8>> = text.strip_prefix(['+', '-']).unwrap_or(text).chars().map(digit).collect();
+    let digits = digits.filter(|digits| (1..=MAX_DIGITS).contains(&digits.len()));
+    let integer = digits.and_then(|digits| BigInt::from_radix_be(sign, &digits, base));
+    in_range(Number::from_integer(integer.ok_or_else(|| wrong(0, "This is not a number in that base."))?))
 }

@@ -7,9 +7,10 @@ use proptest::prelude::*;
 
 use super::super::diagnostic::Reports;
 use super::super::eval::Cx;
+use super::super::number::Number;
 use super::super::source::{Shown, Sources};
-use super::super::value::{Number, Value};
-use super::super::{format, parse, scan, text};
+use super::super::value::Value;
+use super::super::{format, json, parse, scan, text};
 use super::Fixture;
 
 /// A value as HCL writes it, and each of its parts between two texts.
@@ -22,14 +23,14 @@ fn write(value: &Value, (before, behind): (&str, &str), out: &mut String) {
     };
     match value {
         Value::String(value) => write_string(value, out),
-        Value::List(items) | Value::Set(items) => {
+        Value::List(items, _) | Value::Set(items) => {
             out.push('[');
             for item in items {
                 part(item, out);
             }
             out.push(']');
         }
-        Value::Map(items) => {
+        Value::Map(items, _) => {
             out.push('{');
             for (key, item) in items {
                 write_string(key, out);
@@ -63,16 +64,16 @@ fn any_value() -> impl Strategy<Value = Value> {
     let leaf = prop_oneof![
         Just(Value::Null),
         any::<bool>().prop_map(Value::Bool),
-        any::<i64>().prop_map(|number| Value::Number(Number::Whole(i128::from(number)))),
-        any::<u64>().prop_map(|number| Value::Number(Number::Whole(i128::from(number)))),
-        (-1e9..1e9_f64).prop_filter_map("finite", |number| Number::from_f64(number).map(Value::Number)),
+        any::<i64>().prop_map(|number| Value::Number(Number::from(i128::from(number)))),
+        any::<u64>().prop_map(|number| Value::Number(Number::from(i128::from(number)))),
+        (-1e9..1e9_f64).prop_filter_map("finite", |number| Number::parse(&number.to_string()).map(Value::Number)),
         any::<String>().prop_map(Value::String),
         "[${}%\"\\\\ a\n~]{0,12}".prop_map(Value::String),
     ];
     leaf.prop_recursive(4, 32, 6, |inner| {
         prop_oneof![
-            prop::collection::vec(inner.clone(), 0..6).prop_map(Value::List),
-            prop::collection::btree_map(any::<String>(), inner, 0..6).prop_map(Value::Map),
+            prop::collection::vec(inner.clone(), 0..6).prop_map(Value::tuple),
+            prop::collection::btree_map(any::<String>(), inner, 0..6).prop_map(Value::object),
         ]
     })
 }
@@ -230,7 +231,7 @@ proptest! {
         let mut cx = Cx::new(".".as_ref(), &sources, reports);
         let read = cx.eval(file, &body.get_attribute("x").unwrap().value);
         prop_assert_eq!(read, Ok(value.clone()), "{}", text);
-        prop_assert_eq!(Value::from_json(&value.to_json()), value);
+        prop_assert_eq!(json::decode(&json::encode(&value)), value);
     }
 
     #[test]

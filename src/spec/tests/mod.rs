@@ -6,8 +6,11 @@ mod expressions;
 mod layout;
 mod limits;
 mod mistakes;
+mod opentofu;
+mod ordinary;
 mod refused;
 mod rules;
+mod sensitive;
 mod values;
 
 use std::path::Path;

@@ -216,7 +216,7 @@ fn urls_that_do_not_fit_the_certificates() {
 
 #[test]
 fn values_that_no_parser_of_etcd_takes() {
-    let spec = "  settings = {\n    quota-backend-bytes = \"8GB\"\n    grpc-keepalive-timeout = 20\n    enable-v2 = \"yes\"\n    log-level = 5\n    of-our-own = \"x\"\n  }";
+    let spec = "  settings = {\n    quota-backend-bytes = \"8 gigs\"\n    grpc-keepalive-timeout = 20\n    enable-v2 = \"yes\"\n    log-level = 5\n    of-our-own = \"x\"\n  }";
     let known = [
         ("quota-backend-bytes", Takes::Whole { below_zero: true }),
         ("grpc-keepalive-timeout", Takes::Duration),
@@ -291,8 +291,7 @@ fn unknown_blocks_and_attributes() {
 
 #[test]
 fn versions_each_with_its_own_message() {
-    let specs =
-        ["3.2", "v3.2.32", "latest", "03.2.1", "3.2.32-rc.1", "3.2.0.1", "", "3.2.x", "3.2.32\\n", "\\u001b[31m3.2.1"];
+    let specs = ["3.2", "latest", "03.2.1", "3.2.32-rc.1", "3.2.0.1", "", "3.2.x", "3.2.32\\n", "\\u001b[31m3.2.1"];
     let fixture = |version: &str| {
         Fixture::new(&format!(
             "cluster \"p\" {{\n  version = \"{version}\"\n  member \"m\" {{ address = \"a\" }}\n}}\n"
@@ -471,6 +470,7 @@ fn failing_expressions() {
         "!5",
         "1 && true",
         "5 ? 1 : 2",
+        "true ? 1 : [1]",
         "sudo",
         "each.key",
         "var",
@@ -497,7 +497,7 @@ fn failing_expressions() {
         "try(1 / 0)",
         "element([], 0)",
         "lookup({ a = 1 }, \"b\")",
-        "170141183460469231731687303715884105727 * 1e300 * 1e300",
+        "1e300 * 1e300 * 1e300 * 1e300 * 1e300",
         "[1, nope, 2, var.nope]",
         "max([\"a\"]...)",
         "max(5...)",
@@ -588,7 +588,7 @@ fn names_are_looked_up_also_where_a_condition_leaves_them_out() {
     assert_snapshot!(refusals(&[
         "variable \"env\" { default = \"prod\" }\nlocals {\n  a = [for x in [] : var.nope if x > y]\n  b = false && var.nope\n  c = \"%{ if false }${var.nope}%{ else }%{ endif }%{ for i in [] }${i}${j}%{ endfor }\"\n  d = true ? 1 : foo(local.zz)\n  e = nope ? local.xx : local.yy\n}\n",
     ]));
-    let fine = "locals {\n  a = true ? 1 : [for k, v in var.env : \"${k}${v}\" if v != k]\n  b = true ? 1 : try(var.nope, local.zz)\n  c = true ? local.a : \"%{ for i in [] }${i}%{ endfor }\"\n  d = true ? 1 : var.env.x[local.a][*].b\n}\nvariable \"env\" { default = \"prod\" }\n";
+    let fine = "locals {\n  a = true ? 1 : [for k, v in var.env : \"${k}${v}\" if v != k]\n  b = true ? 1 : try(var.env.nope, local.a.zz)\n  c = true ? local.a : \"%{ for i in [] }${i}%{ endfor }\"\n  d = true ? 1 : var.env.x[local.a][*].b\n}\nvariable \"env\" { default = \"prod\" }\n";
     cluster_with("").file("locals.hcl", fine).spec();
 }
 

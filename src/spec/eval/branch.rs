@@ -1,0 +1,125 @@
+//! Expressions that may discard a part, and its errors with it: `? :`, `&&`, `||`, `try()` and `can()`.
+//!
+//! An undeclared name or an unknown function is an error even in a discarded part.
+
+use hcl_edit::expr::{BinaryOp, BinaryOperator, Conditional, Expression, FuncCall};
+
+use super::super::diagnostic::Failed;
+use super::super::rule::SpecRule;
+use super::super::unify::common_type;
+use super::super::value::Value;
+use super::{Evaluator, Outcome};
+
+impl Evaluator<'_, '_> {
+    /// Evaluates an expression and discards its errors. Fails only when the budget is used up.
+    fn attempt(&mut self, expression: &Expression) -> Result<Option<Value>, Failed> {
+        let before = self.cx.reports.count();
+        let value = self.eval(expression).ok();
+        self.discard_errors(before).map(|()| value)
+    }
+
+    fn discard_errors(&mut self, before: usize) -> Result<(), Failed> {
+        if self.cx.budget == 0 {
+            return Err(Failed);
+        }
+        self.cx.reports.forget_after(before);
+        Ok(())
+    }
+
+    pub(super) fn conditional(&mut self, conditional: &Conditional) -> Outcome {
+        let site = self.site(&conditional.cond_expr);
+        let (then, otherwise) = (&conditional.true_expr, &conditional.false_expr);
+        let chosen = self.eval(&conditional.cond_expr).and_then(|condition| {
+            let chosen = self.expect_bool(site, &condition, "The condition before ?")?;
+            Ok((chosen, condition.holds_secret()))
+        });
+        let (taken, other) = if matches!(chosen, Ok((false, _))) { (otherwise, then) } else { (then, otherwise) };
+        let names = self.pass_over(other);
+        let Ok((_, secret)) = chosen else { return self.pass_over(taken).and(Err(Failed)) };
+        let value = self.eval(taken)?;
+        names?;
+        let value = match self.attempt(other)? {
+            Some(other) => self.unify_results(value, &other)?,
+            None => value,
+        };
+        Ok(value.marked(secret))
+    }
+
+    /// Converts the result of a conditional to the type that it has in common with the other result.
+    fn unify_results(&mut self, value: Value, other: &Value) -> Outcome {
+        let (own_type, other_type) = (value.type_name(), other.type_name());
+        let converted = match common_type([&value, other]) {
+            Some(common) => common.convert(value).ok(),
+            // OpenTofu refuses this, but `settings = var.x ? { a = 1, b = true } : {}` is an ordinary spec.
+            None if own_type == "map" && other_type == "map" => Some(value),
+            None => None,
+        };
+        converted.ok_or_else(|| {
+            let found = if own_type == other_type {
+                "their elements have no common type".to_owned()
+            } else {
+                format!("one is a {own_type} and the other a {other_type}")
+            };
+            let detail = format!("Both results of a conditional must convert to one type, but {found}.");
+            self.error(SpecRule::Type, self.outer, "Inconsistent result types", detail)
+        })
+    }
+
+    /// Either operand can decide the result, and then the other one may fail.
+    pub(super) fn logic(&mut self, operation: &BinaryOp) -> Outcome {
+        let is_and = matches!(operation.operator.value(), BinaryOperator::And);
+        let what = if is_and { "Each side of &&" } else { "Each side of ||" };
+        let before = self.cx.reports.count();
+        let operands = [&operation.lhs_expr, &operation.rhs_expr];
+        let values = operands.map(|operand| self.eval(operand).ok());
+        // As in OpenTofu, null decides an && as false does.
+        let decides = |value: &Value| value.to_bool() == Some(!is_and) || (is_and && *value == Value::Null);
+        let decider = values.iter().position(|value| value.as_ref().is_some_and(decides));
+        if decider.is_some() {
+            self.discard_errors(before)?;
+        }
+        let mut checked = Ok(());
+        for (operand, value) in operands.into_iter().zip(&values) {
+            checked = checked.and(match value {
+                None if decider.is_some() => self.pass_over(operand),
+                None => Err(Failed),
+                Some(Value::Null) if decider.is_some() => Ok(()),
+                Some(value) => self.expect_bool(self.site(operand), value, what).map(drop),
+            });
+        }
+        let secret = values[..=decider.unwrap_or(1)].iter().flatten().any(Value::holds_secret);
+        checked.map(|()| Value::Bool(decider.is_some() != is_and).marked(secret))
+    }
+
+    fn check_argument_names(&mut self, call: &FuncCall) -> Result<(), Failed> {
+        let results: Vec<_> = call.args.iter().map(|argument| self.pass_over(argument)).collect();
+        results.into_iter().collect()
+    }
+
+    /// `try(a, b, …)`: the first argument that evaluates.
+    pub(super) fn try_each(&mut self, call: &FuncCall) -> Outcome {
+        self.check_argument_names(call)?;
+        for (index, argument) in call.args.iter().enumerate() {
+            let Some(value) = self.attempt(argument)? else { continue };
+            if !call.args.expand_final() || index + 1 < call.args.len() {
+                return Ok(value);
+            }
+            if let (Value::List(items, _) | Value::Set(items), secret) = value.open()
+                && let Some(first) = items.into_iter().next()
+            {
+                return Ok(first.marked(secret));
+            }
+        }
+        let detail = "Every one of its expressions fails. Give it a last one that cannot.";
+        Err(self.error(SpecRule::Expression, self.site(call), "try() failed", detail))
+    }
+
+    pub(super) fn can(&mut self, call: &FuncCall) -> Outcome {
+        let Some(argument) = call.args.get(0).filter(|_| call.args.len() == 1) else {
+            let detail = "can() takes one expression.";
+            return Err(self.error(SpecRule::Expression, self.site(call), "Wrong number of arguments", detail));
+        };
+        self.check_argument_names(call)?;
+        Ok(Value::Bool(self.attempt(argument)?.is_some()))
+    }
+}
