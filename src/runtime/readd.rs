@@ -66,7 +66,8 @@ pub async fn start_joining(
         }
         Service::Process { dir } => {
             let watched = hundredths(watch);
-            let mut all = vec![dir.as_str(), &watched, LAST_LINES];
+            let mut all =
+                vec![dir.as_str(), &watched, LAST_LINES, &site.data_dir, site.wal_dir.as_deref().unwrap_or_default()];
             all.extend(more.iter().map(String::as_str));
             if let Some(word) = more.iter().find(|word| word.contains('\n')) {
                 let value = word.chars().take(80).collect();

@@ -202,7 +202,9 @@ pub async fn start(host: &Host, site: &Site, watch: Duration) -> Result<StartOut
             ask(host, scripts::START_SYSTEMD, &[unit, &seconds(watch), LAST_LINES], deadline).await?
         }
         Service::Process { dir } => {
-            ask(host, scripts::START_PROCESS, &[dir, &hundredths(watch), LAST_LINES], deadline).await?
+            let wal = site.wal_dir.as_deref().unwrap_or_default();
+            ask(host, scripts::START_PROCESS, &[dir, &hundredths(watch), LAST_LINES, &site.data_dir, wal], deadline)
+                .await?
         }
     };
     started(&answer)

@@ -35,6 +35,8 @@ is_in_proc() { # DIR
           if (target == ENVIRON["EXE"]) { head = substr($0, 1, at - 1); n = split(head, part, "/"); print part[n - 1] } }')
     set -f
     for candidate in $candidates; do
+        # Another run of quorate may be asking the binary for its version.
+        if tr '\0' '\n' 2>/dev/null <"/proc/$candidate/cmdline" | grep -qx -e --version; then continue; fi
         if look_at "$candidate"; then
             pid=$candidate
             look_at_exe "$pid"

@@ -1,13 +1,15 @@
-# Starts a member of the process runtime: DIR HUNDREDTHS LINES [ARGUMENT...]. More arguments are for this start alone: to etcd the
+# Starts a member of the process runtime: DIR HUNDREDTHS LINES DATA WAL [ARGUMENT...]. More arguments are for this start alone: to etcd the
 # last of one name counts. In a session of its own, so that it lives on without us
 # and without a terminal. A runner waits for it and writes down how it ended.
 main() {
     dir=$(cd -P -- "$1" 2>/dev/null && pwd) || refuse missing "$1 is not there"
-    most=$2 lines=$3
-    shift 3
-    if ! has_ended "$dir" && find_process "$dir"; then
-        tell already yes
-        ready
+    most=$2 lines=$3 data=$4 wal=$5
+    shift 5
+    runs_already
+    if data=$(cd -P -- "$data" 2>/dev/null && pwd) && is_busy "$data" "$wal"; then
+        runs_already
+        name_holder
+        refuse busy "$who is using $data and was not started from $dir/etcd; stop it first"
     fi
     for file in etcd args; do
         [ -f "$dir/$file" ] || refuse missing "$dir/$file is not there"
@@ -47,9 +49,14 @@ main() {
     ready
 }
 
-# What ended found its port taken, or its data in use: somebody else has started the member since it was stopped.
+# Ends the script if the member is running. The pid and exit files know nothing of a process that was started by hand, so /proc is
+# always searched, and the files are corrected.
 runs_already() {
-    find_process "$dir" || return 0
+    if ! is_in_pid_file "$dir"; then
+        is_in_proc "$dir" || return 0
+        rm -f -- "$dir/exit"
+        printf '%s\n%s\n' "$pid" "$started" >"$dir/pid.part" && mv -f -- "$dir/pid.part" "$dir/pid"
+    fi
     tell already yes
     ready
 }
@@ -62,14 +69,6 @@ ready() {
     tell exe "$exe"
     tell replaced "$replaced"
     done_with ok
-}
-
-# The runner wrote down that the process of the pid file ended: then nobody has to be looked for. Clients wait for this.
-has_ended() { # DIR
-    file_pid='' file_started='' exit_pid='' exit_started=''
-    { read -r file_pid && read -r file_started; } 2>/dev/null <"$1/pid"
-    { read -r exit_pid && read -r exit_started; } 2>/dev/null <"$1/exit"
-    [ -n "$file_pid" ] && [ "$file_pid $file_started" = "$exit_pid $exit_started" ]
 }
 
 find_exit() {

@@ -144,15 +144,59 @@ async fn a_lost_or_garbled_pid_file_does_not_hide_the_process() {
     assert!(matches!(stop(&bench.host, &site, LONG, Room::Whatever).await.unwrap(), StopOutcome::Stopped { .. }));
 }
 
+/// The member's binary, started outside quorate. It ends when this value is dropped.
+fn start_by_hand(site: &Site, argument: &str) -> tokio::process::Child {
+    let mut command = tokio::process::Command::new(&site.binary);
+    command.args(["-c", "read -r line", argument]).stdin(std::process::Stdio::piped());
+    command.kill_on_drop(true).spawn().unwrap()
+}
+
+#[tokio::test]
+async fn a_member_started_by_hand_after_a_stop_is_not_started_twice() {
+    let bench = Bench::new().await;
+    let site = bench.stand_in(SERVES);
+    running(start(&bench.host, &site, NO_WATCH).await.unwrap());
+    serving(&bench).await;
+    stop(&bench.host, &site, LONG, Room::Whatever).await.unwrap();
+    stopped(&bench.host, &site).await;
+    let by_hand = start_by_hand(&site, "--name=m1");
+
+    let started = running(start(&bench.host, &site, NO_WATCH).await.unwrap());
+    assert_eq!((Some(started.pid), started.already), (by_hand.id(), true));
+    let pid_file = fs::read_to_string(bench.path("run/m1/pid")).unwrap();
+    assert_eq!(pid_file, format!("{}\n{}\n", started.pid, started.started));
+    assert!(!bench.path("run/m1/exit").exists());
+}
+
+#[tokio::test]
+async fn a_version_check_is_not_taken_for_the_member() {
+    let bench = Bench::new().await;
+    let site = bench.stand_in(SERVES);
+    let _check = start_by_hand(&site, "--version");
+    assert!(!running(start(&bench.host, &site, NO_WATCH).await.unwrap()).already);
+    stop(&bench.host, &site, LONG, Room::Whatever).await.unwrap();
+}
+
+#[tokio::test]
+async fn nothing_is_started_on_data_that_another_program_has_locked() {
+    let bench = Bench::new().await;
+    let site = bench.stand_in(SERVES);
+    let db = fs::File::create(bench.path("run/m1/data/member/snap/db")).unwrap();
+    db.lock().unwrap();
+    let error = start(&bench.host, &site, NO_WATCH).await.unwrap_err();
+    assert!(matches!(&error, RuntimeError::Refused { refusal: Refusal::Busy, .. }), "{error}");
+    assert!(!bench.path("run/m1/pid").exists());
+}
+
 #[tokio::test]
 async fn a_process_that_still_uses_the_data_is_named_after_the_stop() {
     let bench = Bench::new().await;
     let site = bench.stand_in(SERVES);
     fs::write(bench.path("run/m1/data/member/snap/db"), "db").unwrap();
     let db = fs::File::open(bench.path("run/m1/data/member/snap/db")).unwrap();
-    db.lock().unwrap();
     running(start(&bench.host, &site, NO_WATCH).await.unwrap());
     serving(&bench).await;
+    db.lock().unwrap();
     let error = stop(&bench.host, &site, LONG, Room::Whatever).await.unwrap_err();
     assert!(
         matches!(&error, RuntimeError::Refused { refusal: Refusal::Busy, seen, .. } if seen.contains(&std::process::id().to_string())),
