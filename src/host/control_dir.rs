@@ -9,6 +9,7 @@ use std::time::Duration;
 use tempfile::TempDir;
 
 use super::framing::RemoteProcess;
+use super::plain_path::is_plain;
 
 /// Names inside the folder.
 pub(super) const SOCKET: &str = "master";
@@ -25,9 +26,9 @@ const LONGEST_SOCKET_PATH: usize = 107 - 17;
 const NAMELESS: Duration = Duration::from_secs(60);
 
 /// Makes a fresh folder (0700) in `parent`, or in the system's folder for temporary files where `parent` cannot be
-/// written or its path is too long for a socket. Folders that dead controllers left there are removed first.
+/// written, or its path is too long for a socket or not plain. Folders that dead controllers left there are removed first.
 pub(super) fn create(parent: &Path) -> io::Result<TempDir> {
-    create_below(parent).or_else(|_| create_in(&std::env::temp_dir()))
+    create_below(parent).or_else(|_| create_below(&std::env::temp_dir())).or_else(|_| create_in(Path::new("/tmp")))
 }
 
 fn create_below(parent: &Path) -> io::Result<TempDir> {
@@ -36,6 +37,9 @@ fn create_below(parent: &Path) -> io::Result<TempDir> {
     let length = parent.as_os_str().len() + 1 + PREFIX.len() + 6 + 1 + SOCKET.len();
     if length > LONGEST_SOCKET_PATH {
         return Err(io::Error::other("its path is too long for a socket"));
+    }
+    if !is_plain(&parent) {
+        return Err(io::Error::other("ssh would not read its path literally"));
     }
     create_in(&parent)
 }

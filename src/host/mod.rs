@@ -21,6 +21,7 @@ mod lock;
 mod lock_tests;
 mod pace;
 mod perform;
+mod plain_path;
 mod reconnect;
 mod spare;
 mod ssh;

@@ -17,6 +17,7 @@ use super::control_dir;
 use super::error::last_line;
 use super::forward::Forwards;
 use super::link::{Ended, LinkError, Running};
+use super::plain_path;
 use super::spare::Slot;
 use crate::spec::model::{Become, Ssh};
 
@@ -246,13 +247,19 @@ impl Drop for SshLink {
 /// ssh takes a moment, and most hosts are known.
 async fn launch_master(ssh: &Ssh, dir: &Path) -> Result<(), Trouble> {
     let log = dir.join(control_dir::LOG);
-    let strict = launch_with(ssh, dir, "yes").await;
+    let linked = plain_path::link_files(ssh, dir).map_err(|error| {
+        Trouble::new(
+            format!("cannot create a symbolic link in {}: {error}", dir.display()),
+            "move the spec and its SSH files to a path without spaces, quotes, % or $",
+        )
+    })?;
+    let strict = launch_with(ssh, &linked, dir, "yes").await;
     if strict.is_err()
         && is_of_host_key(&String::from_utf8_lossy(&read_log(&log)))
-        && let Some(lenient) = lenience_of_config(ssh, dir).await
+        && let Some(lenient) = lenience_of_config(&linked, dir).await
     {
         let _ = std::fs::remove_file(&log);
-        return launch_with(ssh, dir, lenient).await;
+        return launch_with(ssh, &linked, dir, lenient).await;
     }
     strict
 }
@@ -282,12 +289,12 @@ fn ssh_command() -> tokio::process::Command {
     command
 }
 
-/// `host_keys`: how strictly they are checked, as `StrictHostKeyChecking` has it.
-async fn launch_with(ssh: &Ssh, dir: &Path, host_keys: &str) -> Result<(), Trouble> {
+/// `host_keys`: how strictly they are checked, as `StrictHostKeyChecking` has it. `linked` is `ssh` with plain paths.
+async fn launch_with(ssh: &Ssh, linked: &Ssh, dir: &Path, host_keys: &str) -> Result<(), Trouble> {
     let log = dir.join(control_dir::LOG);
     let mut command = ssh_command();
     // Ctrl-C is for quorate: a reconnect in the middle of a step has to survive it.
-    command.args(master_arguments(ssh, dir, Some(host_keys))).process_group(0);
+    command.args(master_arguments(linked, dir, Some(host_keys))).process_group(0);
     let mut master = command.spawn().map_err(|error| match error.kind() {
         std::io::ErrorKind::NotFound => {
             Trouble::new("the program `ssh` was not found", "install the OpenSSH client (package openssh-client)")
@@ -297,7 +304,10 @@ async fn launch_with(ssh: &Ssh, dir: &Path, host_keys: &str) -> Result<(), Troub
     let bound = ssh.connect_timeout.duration() + LOGIN_TIME;
     match tokio::time::timeout(bound, master.wait()).await {
         Ok(Ok(status)) if status.success() => Ok(()),
-        Ok(Ok(_)) => Err(explain(ssh, &String::from_utf8_lossy(&read_log(&log)))),
+        Ok(Ok(_)) => {
+            let log = plain_path::with_declared_paths(&String::from_utf8_lossy(&read_log(&log)), linked, ssh);
+            Err(explain(ssh, &log))
+        }
         Ok(Err(error)) => Err(Trouble::new(format!("waiting for ssh: {error}"), "see the reason above")),
         Err(_) => Err(Trouble::new(
             format!("not logged in after {bound:?}"),
@@ -331,8 +341,7 @@ fn master_arguments(ssh: &Ssh, dir: &Path, host_keys: Option<&str>) -> Vec<std::
     option(format!("ControlPersist={LINGER}s"));
     option(format!("ConnectTimeout={}", ssh.connect_timeout.duration().as_secs().max(1)));
     if let Some(file) = &ssh.known_hosts_file {
-        // ssh expands % in this value.
-        option(format!("UserKnownHostsFile=\"{}\"", file.display().to_string().replace('%', "%%")));
+        option(format!("UserKnownHostsFile={}", file.display()));
     }
     if let Some(file) = &ssh.identity_file {
         option("IdentitiesOnly=yes".into());

@@ -302,6 +302,43 @@ async fn dials_what_listens_on_the_host() {
     }
 }
 
+#[tokio::test]
+async fn paths_that_ssh_would_expand_are_used_as_they_are() {
+    let Some(sshd) = Sshd::start("") else { return };
+    for name in ["feature%2Fetcd", "100%", "%h", "${HOME} \"it's\" #1"] {
+        let dir = sshd.path(name);
+        std::fs::create_dir(&dir).unwrap();
+        let copy = |file: &str| {
+            std::fs::copy(sshd.path(file), dir.join(file)).unwrap();
+            Some(dir.join(file))
+        };
+        let ssh = Ssh {
+            identity_file: copy("user"),
+            known_hosts_file: copy("known_hosts"),
+            config_file: copy("ssh_config"),
+            ..sshd.ssh()
+        };
+        // With a jump host, ssh passes the path of its configuration to a shell.
+        let (port, key, known) = (ssh.port.unwrap(), sshd.path("user"), sshd.path("known_hosts"));
+        let config = format!(
+            "Host jump\nHostName 127.0.0.1\nPort {port}\nIdentityFile {}\nUserKnownHostsFile {}\nHost 127.0.0.1\nProxyJump jump\n",
+            key.display(),
+            known.display()
+        );
+        std::fs::write(dir.join("ssh_config"), config).unwrap();
+        let connection = Connection::Ssh(ssh);
+        let host = Host::connect(&connection, &dir.join(".quorate")).await.unwrap();
+        let mut banner = [0; 4];
+        let mut stream = host.dial("127.0.0.1", port, Duration::from_secs(10)).await.unwrap();
+        stream.read_exact(&mut banner).await.unwrap();
+        assert_eq!(&banner, b"SSH-", "{name}");
+
+        std::fs::write(dir.join("ssh_config"), "NoSuchOption yes\n").unwrap();
+        let error = Host::connect(&connection, &dir.join(".quorate")).await.err().unwrap().to_string();
+        assert!(error.contains(name) && !error.contains("quorate-ssh-"), "{error}");
+    }
+}
+
 // faults: N5
 #[tokio::test]
 async fn a_port_where_nothing_listens_is_said_to_be_one() {
