@@ -8,8 +8,6 @@ use super::Platform;
 use crate::spec::model::{ReleaseSource, UrlSource};
 use crate::units::{Sha256, Version};
 
-const UPSTREAM: &str = "https://github.com/etcd-io/etcd/releases/download";
-
 /// One source, filled in for one release.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Wanted {
@@ -32,7 +30,7 @@ pub(super) enum Place {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Sums {
     None,
-    /// Early releases have none (before late 3.4): its absence is no error.
+    /// Upstream publishes none before 3.4.1: its absence is no error.
     Perhaps(Url),
     Declared(Place),
 }
@@ -46,16 +44,21 @@ impl Wanted {
         platform: &Platform,
         known: &dyn Fn(&str) -> Option<Sha256>,
     ) -> Result<Self, (String, String)> {
-        match source {
+        let mut wanted = match source {
             ReleaseSource::Upstream => {
-                let file = format!("{}.tar.gz", top_folder(version, platform));
-                let base = format!("{UPSTREAM}/v{version}");
-                let parse = |text: &str| Url::parse(text).map_err(|error| (text.to_owned(), error.to_string()));
-                let (url, sums) = (parse(&format!("{base}/{file}"))?, parse(&format!("{base}/SHA256SUMS"))?);
-                Ok(Self { name: shown(&url), place: Place::Web(url), pin: known(&file), sums: Sums::Perhaps(sums) })
+                let upstream = UrlSource { url: UrlSource::upstream_url(), sha256: [].into(), sha256sums: None };
+                Self::declared(&upstream, version, platform)?
             }
-            ReleaseSource::Url(source) => Self::declared(source, version, platform),
+            ReleaseSource::Url(source) => Self::declared(source, version, platform)?,
+        };
+        if let (true, Place::Web(url)) = (source.is_upstream(), &wanted.place) {
+            wanted.pin = wanted.pin.or_else(|| known(&format!("{}.tar.gz", top_folder(version, platform))));
+            if wanted.sums == Sums::None {
+                let sums = url.join("SHA256SUMS").map_err(|error| (wanted.name.clone(), error.to_string()))?;
+                wanted.sums = Sums::Perhaps(sums);
+            }
         }
+        Ok(wanted)
     }
 
     fn declared(source: &UrlSource, version: &Version, platform: &Platform) -> Result<Self, (String, String)> {
@@ -147,6 +150,17 @@ mod tests {
             "https://github.com/etcd-io/etcd/releases/download/v3.2.32/etcd-v3.2.32-linux-arm64.tar.gz"
         );
         assert_eq!(wanted.pin, Some(digest));
+    }
+
+    #[test]
+    fn pins_without_a_url_leave_other_releases_to_upstreams_sums() {
+        let digest = Sha256::of(b"x");
+        let pinned = |key: &str| UrlSource { sha256: [(key.into(), digest)].into(), ..url(&UrlSource::upstream_url()) };
+        let base = "https://github.com/etcd-io/etcd/releases/download/v3.2.32";
+        let found = wanted(pinned("3.2.32-amd64")).unwrap();
+        assert_eq!((found.name, found.pin), (format!("{base}/etcd-v3.2.32-linux-amd64.tar.gz"), Some(digest)));
+        let other = wanted(pinned("3.3.27-amd64")).unwrap();
+        assert_eq!((other.pin, other.sums), (None, Sums::Perhaps(format!("{base}/SHA256SUMS").parse().unwrap())));
     }
 
     #[test]

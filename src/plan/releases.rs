@@ -60,7 +60,7 @@ pub fn pins<'a>(input: &Input<'a>, survey: &Survey<'_>, findings: &mut Findings)
 }
 
 fn where_to_put_it(input: &Input<'_>) -> &'static str {
-    if input.cluster.releases == [ReleaseSource::Upstream] {
+    if input.cluster.releases.iter().all(ReleaseSource::is_upstream) {
         "give this machine a way to upstream's releases; or say where else they are, by a `release` block in the cluster: \
          release { url = \"file:///srv/etcd/etcd-v${version}-${os}-${arch}.tar.gz\" }"
     } else {

@@ -191,6 +191,16 @@ pub enum ReleaseSource {
     Url(UrlSource),
 }
 
+impl ReleaseSource {
+    /// Whether the archives come from upstream, with or without pinned checksums.
+    pub(crate) fn is_upstream(&self) -> bool {
+        match self {
+            Self::Upstream => true,
+            Self::Url(source) => source.url == UrlSource::upstream_url(),
+        }
+    }
+}
+
 /// A declared source. In `url`, `${version}`, `${arch}` and `${os}` stand for what is wanted.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct UrlSource {
@@ -205,6 +215,12 @@ pub struct UrlSource {
 }
 
 impl UrlSource {
+    /// The template of upstream's archives: the `url` of a `release` block that only gives checksums.
+    pub(crate) fn upstream_url() -> String {
+        let [version, os, arch] = ["version", "os", "arch"].map(Self::placeholder);
+        format!("https://github.com/etcd-io/etcd/releases/download/v{version}/etcd-v{version}-{os}-{arch}.tar.gz")
+    }
+
     /// Marks a name inside a template text that is filled in per release, not when the spec is read.
     #[must_use]
     pub fn placeholder(name: &str) -> String {

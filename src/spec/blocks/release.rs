@@ -37,13 +37,19 @@ pub fn read(file: FileId, block: &Block, version: Option<&Version>, cx: &mut Cx)
         cx.scope.unbind_to(mark);
         return None;
     }
-    section.require("url", "url = \"https://mirror.example/etcd-v${version}-linux-${arch}.tar.gz\"", cx);
+    let pinned = section.has("sha256") || section.has("sha256sums");
+    if !pinned {
+        section.require("url", "url = \"https://mirror.example/etcd-v${version}-linux-${arch}.tar.gz\"", cx);
+    }
     let url = template(&section, "url", cx);
     let sums = template(&section, "sha256sums", cx);
     cx.scope.unbind_to(mark);
     let sha256 = digests(&section, version, cx);
+    let sha256sums = sums.map(|sums| sums.value);
+    if pinned && !section.has("url") {
+        return Some(ReleaseSource::Url(UrlSource { url: UrlSource::upstream_url(), sha256, sha256sums }));
+    }
     let Placed { value: url, site } = url?;
-    let pinned = section.has("sha256") || section.has("sha256sums");
     if url.starts_with("http://") && !pinned {
         let detail = "Over plain http anybody on the way can change what arrives. Use https, or pin sha256.";
         cx.reports.error(SpecRule::Release, site, "Release without a checksum", detail);
@@ -52,7 +58,7 @@ pub fn read(file: FileId, block: &Block, version: Option<&Version>, cx: &mut Cx)
         let detail = "It holds neither ${version} nor ${arch}: it serves one release only.";
         cx.reports.warning(SpecRule::Release, Some(site), "The URL is the same for every version", detail);
     }
-    Some(ReleaseSource::Url(UrlSource { url, sha256, sha256sums: sums.map(|sums| sums.value) }))
+    Some(ReleaseSource::Url(UrlSource { url, sha256, sha256sums }))
 }
 
 /// Says so where a URL is not the same text for every release, with the names filled in: they are when a release is fetched, and until

@@ -253,6 +253,19 @@ fn a_release_url_keeps_its_three_names() {
 }
 
 #[test]
+fn a_checksum_without_a_url_pins_upstreams_archive() {
+    let digest = "ab".repeat(32);
+    for (value, key) in
+        [(format!("\"{digest}\""), "3.2.32"), (format!("{{ \"3.2.32-arm64\" = \"{digest}\" }}"), "3.2.32-arm64")]
+    {
+        let cluster = cluster_with(&format!("  release {{ sha256 = {value} }}")).cluster();
+        let [ReleaseSource::Url(source)] = cluster.releases.as_slice() else { panic!("{:?}", cluster.releases) };
+        assert!(cluster.releases[0].is_upstream());
+        assert_eq!(source.sha256[key].to_string(), digest);
+    }
+}
+
+#[test]
 fn one_digest_is_for_the_version_of_the_cluster() {
     let digest = "ab".repeat(32);
     let cluster = cluster_with(&format!(
