@@ -35,7 +35,7 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, member: &Surveyed<'_>, judg
     take(Check::QuotaRoom, quota_room(input, member));
     take(Check::DiskData, disk_data(member));
     take(Check::VersionAsDeclared, version(input, member));
-    take(Check::BinaryOnDisk, binary_on_disk(member));
+    take(Check::BinaryOnDisk, binary_too_old(input, survey, member).unwrap_or_else(|| binary_on_disk(member)));
     take(Check::BinaryOfRelease, binary_of_release(input, survey, member));
     match &input.cluster.runtime_of(&member.view.name) {
         Runtime::Systemd(systemd) => {
@@ -247,6 +247,14 @@ fn disk_data(member: &Surveyed<'_>) -> Judged {
 fn version(input: &Input<'_>, member: &Surveyed<'_>) -> Judged {
     let (declared, runs) = (&input.cluster.version, &etcd(member)?.server_version);
     one((runs != declared).then(|| Words::new(declared.to_string(), runs.to_string())))
+}
+
+/// A member that is down, and whose binary cannot start in its cluster.
+fn binary_too_old(input: &Input<'_>, survey: &Survey<'_>, member: &Surveyed<'_>) -> Option<Judged> {
+    let cluster = crate::plan::repair::too_old_for(member, survey, input.knowledge)?;
+    let binary = &member.facts()?.binary;
+    let found = format!("the file is {}, which cannot start in a {cluster} cluster", binary.version.as_ref()?);
+    Some(one(Some(Words::new(format!("{} is a {cluster} release", binary.path), found))))
 }
 
 /// What a restart would start is what runs.

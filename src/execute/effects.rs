@@ -166,6 +166,7 @@ impl<'a> Performer<'a> {
                 let tell = (self.events, step.id);
                 compare::compare(self.world, tell, self.plan).await
             }
+            Effect::RepairBinary => super::repair::repair_binary(self, step, looks).await,
             Effect::FirstWrite => first_write::write(self, step).await,
             Effect::DeleteV2Keys => v2_keys::delete(self, step).await,
             Effect::TakeRaftSnapshots => raft_snapshots::take(self, step).await,

@@ -154,6 +154,7 @@ pub enum Effect {
     Prepare,
     Backup,
     CompareData,
+    RepairBinary,
     FirstWrite,
     DeleteV2Keys,
     TakeRaftSnapshots,

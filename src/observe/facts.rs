@@ -294,6 +294,7 @@ fn binary_facts(answer: &Answer, path: &str) -> BinaryFacts {
         device: binary.space.and_then(|space| space.device),
         read_only: binary.read_only,
         with_etcdctl: binary.with_etcdctl,
+        package: None,
         link_target: binary.link_target,
     }
 }

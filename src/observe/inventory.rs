@@ -396,9 +396,29 @@ pub struct BinaryFacts {
     /// An `etcdctl` lies beside it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub with_etcdctl: bool,
+    /// Looked up only for a plan, and only when the file is not the declared version or not what the member runs.
+    #[serde(skip)]
+    pub package: Option<OwningPackage>,
     /// Free space on the file system of the binary.
     pub free: Option<Bytes>,
     pub device: Option<Device>,
+}
+
+/// The system package that installs a member's binary.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct OwningPackage {
+    pub name: String,
+    /// The binary's path as the package lists it.
+    pub path: String,
+    pub manager: PackageManager,
+    /// dpkg has a local diversion for the file, or the package is excluded from yum and dnf.
+    pub is_protected: bool,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum PackageManager {
+    Dpkg,
+    Rpm,
 }
 
 /// Where an option of a member is set. Names are flag names without dashes (`listen-client-urls`).

@@ -8,7 +8,7 @@ use crate::observe::inventory::{CertificateFacts, MemberFacts, MemberView};
 use crate::plan::findings::{Findings, Words, whom};
 use crate::plan::survey::{Standing, Survey, Surveyed};
 use crate::plan::target::Way;
-use crate::plan::{declared, layout, restart, service, settings};
+use crate::plan::{declared, layout, packages, restart, service, settings};
 use crate::settings::{is_as_declared, line_to_write, live};
 use crate::spec::model::{Cluster, Member, Runtime, SettingsPolicy, Toggle};
 use crate::units::{Bytes, MemberName};
@@ -37,6 +37,9 @@ pub fn check(cluster: &Cluster, survey: &Survey<'_>, way: &Way, knowledge: &Know
         certificates(member, findings);
     }
     etcdctl_stays(cluster, survey, way, findings);
+    let is_replaced =
+        |member: &&Surveyed<'_>| member.facts().is_some_and(|facts| facts.binary.version.as_ref() != Some(&way.to));
+    packages::warn_package_owned(survey.members.iter().filter(is_replaced), findings);
     if findings.refusals.len() == before {
         findings.pass("hosts-ready", "units or processes found, certificates hold");
     }

@@ -43,6 +43,8 @@ impl Did {
             | Action::Finish { .. }
             | Action::Backup(_)
             | Action::FirstWrite(_)
+            | Action::Stage { .. }
+            | Action::RepairBinary(_)
             | Action::TakeRaftSnapshots(_) => true,
             _ => false,
         };

@@ -30,9 +30,11 @@ pub mod model;
 mod no_way_down;
 mod options;
 pub mod pace;
+mod packages;
 pub mod raft_snapshots;
 pub mod readd;
 mod releases;
+pub(crate) mod repair;
 pub mod replacing;
 mod requirements;
 mod restart;
@@ -127,10 +129,10 @@ pub use settings::{differ as options_differ, kept_name as kept_settings_name};
 /// Makes the plan, or says every reason why there is none. Where the declared version is several steps away, the first is
 /// planned, and the others are foreseen.
 pub fn plan(input: &Input<'_>) -> Result<Plan, Vec<Refusal>> {
-    match climb::legs(input.cluster, input.inventory, input.knowledge).as_slice() {
+    repair::before(input, |input| match climb::legs(input.cluster, input.inventory, input.knowledge).as_slice() {
         legs @ [_, _, ..] => climb::plan(input, climb::until(legs, input)),
         _ => leg(input),
-    }
+    })
 }
 
 /// One step of the way, to the cluster's version: a rung, or another patch of the same minor.

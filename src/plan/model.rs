@@ -16,8 +16,8 @@ use crate::spec::model::{Cluster, HoldPoint};
 use crate::units::{Bytes, ClusterId, ClusterName, MemberId, MemberName, Minor, Revision, Sha256, Span, Version};
 
 pub use action::{
-    Action, BackupAction, CreateAction, DowngradeOrder, FIRST_KEY, FirstWrite, Moment, RaftSnapshots, V2Backup,
-    V2KeysInSnapshot, V3Backup,
+    Action, BackupAction, BinaryRepair, CreateAction, DowngradeOrder, FIRST_KEY, FirstWrite, Moment, RaftSnapshots,
+    V2Backup, V2KeysInSnapshot, V3Backup,
 };
 pub use gate::Gate;
 pub use member::{BinaryChange, HandOver, MemberAction, Operation, Role};
@@ -195,6 +195,7 @@ impl Plan {
         for step in self.steps() {
             match &step.action {
                 Action::Member(action) => members.extend([&action.member]),
+                Action::RepairBinary(action) => members.extend([&action.member]),
                 Action::CreateMember(action) => members.extend([&action.member]),
                 Action::StartTogether { members: started } => members.extend(started),
                 Action::ReplaceData(action) => members.extend([&action.member]),

@@ -8,7 +8,7 @@ use crate::plan::findings::{Findings, Words};
 use crate::plan::model::ReleasePin;
 use crate::plan::survey::{Survey, Surveyed};
 use crate::plan::target::Way;
-use crate::plan::{Input, backup, climb};
+use crate::plan::{Input, backup, climb, repair};
 use crate::spec::model::{Cluster, ReleaseSource};
 use crate::units::Version;
 
@@ -22,7 +22,9 @@ pub fn declared_releases(cluster: &Cluster, inventory: &Inventory) -> BTreeSet<(
 pub fn wanted_releases(cluster: &Cluster, inventory: &Inventory, knowledge: &Knowledge) -> BTreeSet<(Version, String)> {
     let mut versions = climb::legs(cluster, inventory, knowledge);
     versions.extend(climb::tools_on_the_way_down(cluster, inventory, knowledge));
-    for_each_host(inventory, &versions)
+    let mut wanted = for_each_host(inventory, &versions);
+    wanted.extend(repair::wanted_releases(cluster, inventory, knowledge));
+    wanted
 }
 
 fn for_each_host(inventory: &Inventory, versions: &[Version]) -> BTreeSet<(Version, String)> {
@@ -59,7 +61,7 @@ pub fn pins<'a>(input: &Input<'a>, survey: &Survey<'_>, findings: &mut Findings)
     found
 }
 
-fn where_to_put_it(input: &Input<'_>) -> &'static str {
+pub(super) fn where_to_put_it(input: &Input<'_>) -> &'static str {
     if input.cluster.releases.iter().all(ReleaseSource::is_upstream) {
         "give this machine a way to upstream's releases; or say where else they are, by a `release` block in the cluster: \
          release { url = \"file:///srv/etcd/etcd-v${version}-${os}-${arch}.tar.gz\" }"
@@ -69,7 +71,7 @@ fn where_to_put_it(input: &Input<'_>) -> &'static str {
 }
 
 /// What was seen of one release where it was looked for. Others have a refusal of their own.
-fn why_missing(input: &Input<'_>, version: &Version, arch: &str) -> String {
+pub(super) fn why_missing(input: &Input<'_>, version: &Version, arch: &str) -> String {
     let names_it = |why: &&String| why.starts_with(&format!("etcd {version} "));
     let own: Vec<&str> = input.missing_releases.iter().filter(names_it).map(String::as_str).collect();
     match (own.as_slice(), input.missing_releases) {

@@ -45,6 +45,13 @@ pub const RULES: &[Rule] = &[
         "Let the unit start etcd from a folder without a version in its name, or named for the new one.",
     ),
     check(
+        "binary-of-package",
+        "No dpkg or rpm package owns a binary that quorate replaces.",
+        "Updating or reinstalling the package puts its binary back, and an older etcd cannot start in an upgraded cluster.",
+        "Divert the file with dpkg-divert, or exclude the package from yum and dnf. If it has already happened, `quorate apply` repairs \
+         the member.",
+    ),
+    check(
         "binary-link",
         "A binary that is a link leads to the release that was staged, from the upgrade on.",
         "The old one stays where it is; who removes the folder of staged releases removes what runs.",
@@ -67,7 +74,8 @@ pub const RULES: &[Rule] = &[
         "binary-on-disk",
         "The file that a member is started from is the one that it runs, or the declared release.",
         "Somebody replaced it: a restart would start what nobody has looked at, and a swap would throw it away.",
-        "Find out who put it there; put the right binary back at that path.",
+        "If a package put an older binary there, `quorate apply` repairs the member. Otherwise find out where the file came from, and put \
+         the right binary back at that path.",
     ),
     check(
         "certificate-readable",

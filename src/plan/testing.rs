@@ -143,6 +143,7 @@ pub fn member_facts(number: usize, running: &str) -> MemberFacts {
             path: "/usr/bin/etcd".to_owned(),
             read_only: false,
             with_etcdctl: false,
+            package: None,
             link_target: None,
             version: Some(version(running)),
             sha256: Some(etcd_digest(running)),

@@ -27,7 +27,8 @@ scripts! {
     NEWEST_SNAP = "look for the newest raft snapshot", ["lib-common.sh", "newest-snap.sh"];
     FIND_DATABASE = "find the database file", ["lib-common.sh", "find-database.sh"];
     FIND_KEPT = "find a kept binary", ["lib-common.sh", "find-kept.sh"];
-    PREPARE_SWAP = "prepare the swap", ["lib-common.sh", "lib-keep.sh", "prepare-swap.sh"];
+    PREPARE_SWAP = "prepare the swap", ["lib-common.sh", "lib-keep.sh", "lib-package.sh", "prepare-swap.sh"];
+    PACKAGE = "find the owning package", ["lib-common.sh", "lib-package.sh", "package.sh"];
     COMMIT_SWAP = "swap the binary", ["lib-common.sh", "commit-swap.sh"];
     PUT_BACK = "put the old binary back", ["lib-common.sh", "put-back.sh"];
     DISCARD_SWAP = "discard a prepared swap", ["lib-common.sh", "discard-swap.sh"];

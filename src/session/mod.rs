@@ -13,6 +13,7 @@ mod error;
 mod held;
 mod import;
 mod locks;
+mod packages;
 mod passwords;
 mod plan;
 mod records;

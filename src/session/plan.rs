@@ -18,7 +18,7 @@ use crate::session::connect::Hosts;
 use crate::session::locks::HostLocks;
 use crate::session::records::{changing_runs, has_succeeded};
 use crate::session::releases::{Found, get};
-use crate::session::{Events, Session, SessionError};
+use crate::session::{Events, Session, SessionError, packages};
 use crate::spec::model::Toggle;
 use crate::state::{StoredRun, new_id};
 use crate::units::{Bytes, Span};
@@ -93,6 +93,7 @@ impl Session {
         if members.iter().any(changes) {
             peer_names::look_up(&self.cluster, members, &live.hosts, (&new_id(), PROBE_DEADLINE.duration())).await;
         }
+        packages::look_up(&self.cluster, members, &live.hosts, PROBE_DEADLINE.duration()).await;
         let lowest = members.iter().filter_map(|view| view.etcd.known()).map(|etcd| etcd.server_version.minor()).min();
         let (knowledge, declared) = (&self.modules.knowledge, &self.cluster.version);
         let ends_v2_content = lowest.is_some_and(|lowest| knowledge.ends_v2_content(lowest, declared));

@@ -364,6 +364,7 @@ fn facts(world: &World, no: MemberNo) -> MemberFacts {
             path: "/usr/bin/etcd".to_owned(),
             read_only: false,
             with_etcdctl: false,
+            package: None,
             link_target: None,
             version: binary.map(|release| release.version.clone()),
             sha256: binary.map(|release| release.digest),

@@ -140,6 +140,7 @@ pub fn last_line(plan: &Plan) -> String {
     let started_down = if goes_down { started_down } else { 0 };
     let parts: Vec<String> = [
         (created, "to create"),
+        (tally(|action| usize::from(matches!(action, Action::RepairBinary(_)))), "to repair"),
         (replaced, if plan.kind == Kind::Restore { "to restore, all at once" } else { "to put back, all at once" }),
         (
             if replaced > 0 {

@@ -157,6 +157,10 @@ pub(super) fn headline(plan: &Plan, action: &Action) -> String {
             Moment::BeforeFirstStop => "all members: the same HashKV at one revision, before the first stop".to_owned(),
             Moment::AtTheEnd => "all members: the same data, at the end".to_owned(),
         },
+        Action::RepairBinary(repair) => {
+            let restart = if repair.is_down { "" } else { ", without a restart" };
+            format!("{}: {} {} -> {}{restart}", repair.member, repair.path, repair.from, repair.to)
+        }
         Action::FirstWrite(_) => format!(
             "all members: the key {FIRST_KEY} is put through the v3 API, and deleted again; no other key changes, no \
              member restarts"
@@ -293,6 +297,7 @@ pub(super) fn subject(action: &Action) -> Option<&MemberName> {
         Action::Member(member) => Some(&member.member),
         Action::CreateMember(create) => Some(&create.member),
         Action::ReplaceData(replace) => Some(&replace.member),
+        Action::RepairBinary(repair) => Some(&repair.member),
         Action::Backup(_)
         | Action::Stage { .. }
         | Action::Preflight { .. }
@@ -343,6 +348,7 @@ fn details(plan: &Plan, action: &Action) -> Vec<(&'static str, String)> {
         }
         Action::Preflight { .. }
         | Action::Prepare { .. }
+        | Action::RepairBinary(_)
         | Action::CompareData { .. }
         | Action::StartTogether { .. }
         | Action::CompareRestored { .. }

@@ -8,7 +8,7 @@ use crate::observe::inventory::V2Entries;
 use crate::plan::model::{MemberAction, MemberReplacement, ReplaceAction, Replacement, RestoreAction, RestoreSource};
 use crate::runtime::CreateSpec;
 use crate::spec::model::Verify;
-use crate::units::{Bytes, MemberName, Minor, Revision, Span, Version};
+use crate::units::{Bytes, MemberName, Minor, Revision, Sha256, Span, Version};
 
 /// What a step does. Closed: the engine matches it exhaustively.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -61,6 +61,8 @@ pub enum Action {
     EnableDowngrade(DowngradeOrder),
     /// Take that back (`downgrade cancel`): once all members run the newer minor, the cluster version goes up again.
     CancelDowngrade(DowngradeOrder),
+    /// Replace the older binary that a package has installed. A member that serves is not restarted.
+    RepairBinary(BinaryRepair),
     /// Stop, swap, start one member.
     Member(MemberAction),
     CreateMember(Box<CreateAction>),
@@ -104,6 +106,21 @@ pub enum Action {
         version: Version,
         minor: Minor,
     },
+}
+
+/// The binary of one member, which a package has replaced with an older one.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BinaryRepair {
+    pub member: MemberName,
+    pub path: String,
+    /// The package's version.
+    pub from: Version,
+    pub to: Version,
+    pub old_sha256: Sha256,
+    pub new_sha256: Sha256,
+    pub staged: String,
+    /// The member does not serve. Its unit is stopped first, to end a crash loop, and a later step starts it.
+    pub is_down: bool,
 }
 
 /// What etcd is told about going down, or was.

@@ -13,6 +13,7 @@ mod hosts;
 mod large;
 mod membership;
 mod options;
+mod packages;
 mod properties;
 mod random;
 mod readd;

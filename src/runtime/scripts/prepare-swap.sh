@@ -124,10 +124,7 @@ owner_package() {
         /usr/* | /bin/* | /sbin/*) ;;
         *) return ;;
     esac
-    if command -v dpkg >/dev/null 2>&1; then
-        dpkg -S -- "$1" 2>/dev/null | head -n 1 | cut -d : -f 1
-    elif command -v rpm >/dev/null 2>&1; then
-        rpm -qf -- "$1" 2>/dev/null | head -n 1 | grep -v ' '
-    fi
+    find_package "$1"
+    [ "$protected" = yes ] || printf '%s' "$package"
 }
 main "$@" </dev/null

@@ -1,0 +1,46 @@
+//! Replaces the older binary that a package has installed.
+
+use crate::execute::ExecuteError;
+use crate::execute::effects::{Performer, done, skipped};
+use crate::execute::journal::{Detail, EffectResult};
+use crate::execute::looks::Looks;
+use crate::plan::model::{Action, BinaryRepair, Step};
+use crate::runtime::{Digest, MemberNow, Room, StopOutcome, Swap, SwapState, is_running, stop, swap_binary};
+
+pub async fn repair_binary(
+    performer: &Performer<'_>,
+    step: &Step,
+    looks: &mut Looks<'_>,
+) -> Result<EffectResult, ExecuteError> {
+    let Action::RepairBinary(repair) = &step.action else {
+        return Err(ExecuteError::WrongStep { step: step.id });
+    };
+    if repair.is_down {
+        end_crash_loop(performer, repair).await?;
+    }
+    let swap = Swap::to_staged(&repair.path, &repair.staged, repair.old_sha256, repair.new_sha256);
+    let (state, _) = swap_binary(&performer.world.member(&repair.member)?.host, &swap).await?;
+    looks.note_file(&repair.member, repair.new_sha256);
+    Ok(match state {
+        SwapState::Swapped => done(Detail::Swapped { path: repair.path.clone(), version: repair.to.clone() }),
+        SwapState::Already => skipped("the binary has already been repaired"),
+    })
+}
+
+/// Stops systemd from restarting the old binary, and resets the unit's failures. No gate is needed, because that binary cannot
+/// serve. A process of any other binary may be serving, and is left alone.
+async fn end_crash_loop(performer: &Performer<'_>, repair: &BinaryRepair) -> Result<(), ExecuteError> {
+    let member = performer.world.member(&repair.member)?;
+    if let MemberNow::Running(now) = is_running(&member.host, &member.site, Digest::Compute).await?
+        && now.exe_sha256.is_some_and(|digest| digest != repair.old_sha256)
+    {
+        return Ok(());
+    }
+    let timeout = performer.world.cluster.rollout.stop_timeout.duration();
+    match stop(&member.host, &member.site, timeout, Room::Whatever).await? {
+        StopOutcome::StillAlive { pid, waited, suspended } => {
+            Err(ExecuteError::WouldNotStop { member: repair.member.clone(), pid, waited, suspended })
+        }
+        StopOutcome::Stopped { .. } | StopOutcome::AlreadyStopped { .. } => Ok(()),
+    }
+}

@@ -1,0 +1,34 @@
+//! Looks up the packages that own the binaries a plan may replace. A package database can take longer to query than the whole
+//! probe, so no other observation does this.
+
+use std::time::Duration;
+
+use futures_util::future::join_all;
+
+use crate::observe::inventory::{MemberView, Seen};
+use crate::runtime::owning_package;
+use crate::session::connect::Hosts;
+use crate::spec::model::{Cluster, Runtime};
+
+/// One exchange with each host whose binary is not the declared version, or not the one that its member runs.
+pub(super) async fn look_up(cluster: &Cluster, members: &mut [MemberView], hosts: &Hosts, timeout: Duration) {
+    // A plain process has its own copy of the binary.
+    let Runtime::Systemd(_) = cluster.runtime else { return };
+    let each = members.iter_mut().map(async |view| {
+        let host = hosts.get(&view.name)?.as_ref().ok()?;
+        let Seen::Known(facts) = &mut view.host else { return None };
+        let binary = &mut facts.member.as_mut()?.binary;
+        let running = facts.processes.iter().find(|process| process.is_declared_member);
+        let was_replaced = running.is_some_and(|process| process.exe_sha256 != binary.sha256);
+        if was_replaced || *binary.version.as_ref()? != cluster.version {
+            match owning_package(host, &binary.path, timeout).await {
+                Ok(package) => binary.package = package,
+                Err(error) => {
+                    tracing::warn!(member = %view.name, %error, "cannot tell whether a package owns the binary")
+                }
+            }
+        }
+        Some(())
+    });
+    join_all(each).await;
+}
