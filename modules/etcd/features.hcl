@@ -246,7 +246,13 @@ feature "json-logs-by-default" {
 }
 
 feature "needs-unsupported-arch-switch" {
-  in      = "2.0..3.1"
-  what    = "On any architecture but amd64 the server starts only with ETCD_UNSUPPORTED_ARCH set. (ppc64le is free of it from 3.2 on, arm64 and s390x from 3.5 on.)"
-  sources = ["code v3.2.32:etcdmain/etcd.go", "code v3.5.33:server/etcdmain/etcd.go"]
+  in      = "2.0..3.4"
+  what    = "On arm64 and s390x, etcd exits unless ETCD_UNSUPPORTED_ARCH names the architecture, even for --version. On 386 and arm, every version does."
+  sources = ["code v3.2.32:etcdmain/etcd.go", "code v3.4.45:etcdmain/etcd.go", "code v3.5.0:server/etcdmain/etcd.go"]
+}
+
+feature "supports-ppc64le" {
+  in      = "3.2+"
+  what    = "On ppc64le, etcd starts without ETCD_UNSUPPORTED_ARCH."
+  sources = ["code v3.1.20:etcdmain/etcd.go", "code v3.2.0:etcdmain/etcd.go"]
 }

@@ -68,7 +68,7 @@ impl Release {
         let release = Self { version, dir, listens_on: tools.listens_on, login: tools.login.clone() };
         let program = release.dir.join("etcd");
         let printed = run(&program, &["--version"], ASK).await?;
-        let told = printed.lines().next().and_then(|line| line.strip_prefix("etcd Version: ")).unwrap_or_default();
+        let told = printed.lines().find_map(|line| line.strip_prefix("etcd Version: ")).unwrap_or_default();
         if told.trim().parse::<Version>().ok().as_ref() != Some(&release.version) {
             let found = shown(told.as_bytes());
             return Err(BackupError::WrongRelease { program, found, expected: release.version });
@@ -119,9 +119,9 @@ pub(super) fn path_text(path: &Path) -> Result<&str, BackupError> {
 pub(super) fn bare(program: &Path) -> Command {
     let mut command = Command::new(program);
     command.env_clear().env("ETCDCTL_API", "3").env("PATH", PATH);
-    // Releases before 3.6 want to be told that they may run here.
-    if cfg!(target_arch = "aarch64") {
-        command.env("ETCD_UNSUPPORTED_ARCH", "arm64");
+    // A release that supports this architecture ignores the variable.
+    if !cfg!(target_arch = "x86_64") {
+        command.env("ETCD_UNSUPPORTED_ARCH", crate::artifact::Platform::of_controller().arch);
     }
     // A Ctrl-C is for quorate, which ends it in its own time: a trial that fell with it would be told as a bad backup.
     command.kill_on_drop(true).process_group(0);

@@ -417,7 +417,7 @@ impl<'a> Performer<'a> {
             sha256: gets.filter(|_| checked == Checked::Earlier).map(|binary| binary.new_sha256),
             user: member.user.clone(),
             args,
-            unsupported_arch: None,
+            unsupported_arch: self.world.knowledge.features(version).unsupported_arch(&member.arch).map(str::to_owned),
             wanted: version.clone(),
         };
         Ok((preflight(&member.host, &try_out).await?, count))

@@ -17,7 +17,7 @@ use crate::execute::take_backup::{listens_on, local_release};
 use crate::execute::wait::millis;
 use crate::execute::world::RestoreWorld;
 use crate::host::TRANSFER_STALL;
-use crate::knowledge::{Feature, RestoreMeans};
+use crate::knowledge::RestoreMeans;
 use crate::observe::login;
 use crate::plan::layout;
 use crate::plan::model::{Action, RestoreAction, RestoreMember, Step};
@@ -125,7 +125,7 @@ impl Lay<'_> {
         let id = id_of(performer, action);
         let token = format!("quorate-restore-{id}");
         let tool = layout::staged(&performer.world.cluster.runtime, &action.version, action.means.tool());
-        let switch = performer.world.knowledge.features(&action.version).has(Feature::NeedsUnsupportedArchSwitch);
+        let features = performer.world.knowledge.features(&action.version);
         let (from, file, takes) = match self.set {
             Some(set) => {
                 let packed = set.iter().find(|one| one.member == *name).map(|one| &one.packed);
@@ -140,7 +140,7 @@ impl Lay<'_> {
                 })?;
                 let size = file.size;
                 let identity = Identity { name, initial_cluster: self.peers, token: &token };
-                let unsupported_arch = (switch && there.arch != "amd64").then_some(there.arch.as_str());
+                let unsupported_arch = features.unsupported_arch(&there.arch);
                 (
                     RestoreFrom::Snapshot {
                         tool: &tool,

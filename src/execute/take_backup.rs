@@ -196,8 +196,8 @@ fn cluster_id(plan: &Plan) -> Result<ClusterId, ExecuteError> {
     plan.basis.cluster_id.ok_or(ExecuteError::NoCluster)
 }
 
-/// The trial restore runs on the controller: with the release for its own architecture where that was fetched, else
-/// with the member's, which then says by itself that it does not run here.
+/// The release for the controller's architecture, on which the test restore runs. A backup without a test restore runs nothing
+/// here, and may only have the member's.
 pub(super) fn local_release<'w>(
     world: &'w World,
     version: &Version,

@@ -94,8 +94,10 @@ features! {
     GatewayV3 = "gateway-v3",
     /// Log lines are JSON unless told otherwise.
     JsonLogsByDefault = "json-logs-by-default",
-    /// Can run on a machine that is not amd64 only when told so by ETCD_UNSUPPORTED_ARCH.
+    /// Runs on arm64 and s390x only with ETCD_UNSUPPORTED_ARCH.
     NeedsUnsupportedArchSwitch = "needs-unsupported-arch-switch",
+    /// Runs on ppc64le without it.
+    SupportsPpc64le = "supports-ppc64le",
 }
 
 /// By which API the state of a member is read and its data is saved.
@@ -116,6 +118,17 @@ impl Features {
     #[must_use]
     pub fn has(&self, feature: Feature) -> bool {
         self.set.contains(&feature)
+    }
+
+    /// The value that `ETCD_UNSUPPORTED_ARCH` must have on a host of this architecture, if the version needs it there.
+    pub(crate) fn unsupported_arch<'a>(&self, arch: &'a str) -> Option<&'a str> {
+        let is_needed = match arch {
+            "amd64" => false,
+            "ppc64le" => !self.has(Feature::SupportsPpc64le),
+            "arm64" | "s390x" => self.has(Feature::NeedsUnsupportedArchSwitch),
+            unknown => !unknown.is_empty(),
+        };
+        is_needed.then_some(arch)
     }
 
     #[must_use]

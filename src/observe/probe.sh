@@ -1032,10 +1032,12 @@ digest() {
 }
 
 version() {
+    # With ETCD_UNSUPPORTED_ARCH, 3.4 prints this before its version.
+    arch_notice='^running etcd on unsupported architecture'
     if command -v timeout >/dev/null 2>&1; then
-        env -i ETCD_UNSUPPORTED_ARCH="$goarch" timeout 5 "$1" --version 2>/dev/null </dev/null | head -n 1 | cut -c 1-120
+        env -i ETCD_UNSUPPORTED_ARCH="$goarch" timeout 5 "$1" --version 2>/dev/null </dev/null | grep -a -m 1 -v "$arch_notice" | cut -c 1-120
     else
-        env -i ETCD_UNSUPPORTED_ARCH="$goarch" "$1" --version 2>/dev/null </dev/null | head -n 1 | cut -c 1-120
+        env -i ETCD_UNSUPPORTED_ARCH="$goarch" "$1" --version 2>/dev/null </dev/null | grep -a -m 1 -v "$arch_notice" | cut -c 1-120
     fi
 }
 

@@ -8,7 +8,7 @@ use crate::observe::inventory::{CertificateFacts, MemberFacts, MemberView};
 use crate::plan::findings::{Findings, Words, whom};
 use crate::plan::survey::{Standing, Survey, Surveyed};
 use crate::plan::target::Way;
-use crate::plan::{declared, layout, packages, restart, service, settings};
+use crate::plan::{architecture, declared, layout, packages, restart, service, settings};
 use crate::settings::{is_as_declared, line_to_write, live};
 use crate::spec::model::{Cluster, Member, Runtime, SettingsPolicy, Toggle};
 use crate::units::{Bytes, MemberName};
@@ -24,6 +24,7 @@ pub fn check(cluster: &Cluster, survey: &Survey<'_>, way: &Way, knowledge: &Know
             binary_of_others(member, findings);
             beside_the_binary(cluster, member, findings);
             restart::check(member, findings);
+            architecture::check_rung(cluster, way, member, knowledge, findings);
         }
         // To look each up among a thousand takes a while.
         let runtime = match has_own_units {

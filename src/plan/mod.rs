@@ -6,6 +6,7 @@
 //! waits for, each refusal names what was seen, the rule, and the fix.
 
 mod anew;
+mod architecture;
 mod backup;
 pub mod basis;
 mod bring_up;
@@ -122,6 +123,7 @@ pub(crate) use health::{NO_SPACE, QUOTA_SHARE_PERCENT, cure_of_alarm, cure_of_no
 pub use hold::Held;
 pub(crate) use options::host_of;
 pub use releases::{declared_releases, wanted_releases};
+pub(crate) use releases::{pin_test_restore_releases, test_restore_releases};
 pub(crate) use requirements::SERVE_V2_AGAIN;
 pub(crate) use room::HEADROOM as DISK_HEADROOM;
 pub use settings::{differ as options_differ, kept_name as kept_settings_name};

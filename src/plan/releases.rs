@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::knowledge::Knowledge;
 use crate::observe::inventory::Inventory;
 use crate::plan::findings::{Findings, Words};
-use crate::plan::model::ReleasePin;
+use crate::plan::model::{Action, Plan, Refusal, ReleasePin};
 use crate::plan::survey::{Survey, Surveyed};
 use crate::plan::target::Way;
 use crate::plan::{Input, backup, climb, repair};
-use crate::spec::model::{Cluster, ReleaseSource};
+use crate::spec::model::{Cluster, ReleaseSource, Verify};
 use crate::units::Version;
 
 /// The declared release, for the architecture of each host that was seen.
@@ -108,6 +108,44 @@ pub fn tools_at_hand(input: &Input<'_>, survey: &Survey<'_>, way: &Way, findings
         },
         None,
     );
+}
+
+/// The releases that the test restores of a plan run on a controller of architecture `arch`, and that it has not pinned.
+pub(crate) fn test_restore_releases(plan: &Plan, arch: &str) -> BTreeSet<(Version, String)> {
+    let steps = plan.steps().chain(plan.later.iter().flat_map(|later| &later.rung.steps));
+    let tools = steps.filter_map(|step| match &step.action {
+        Action::Backup(backup) if backup.verify == Verify::Restore => Some(&backup.tools),
+        _ => None,
+    });
+    let is_pinned = |version: &Version| plan.releases.iter().any(|pin| pin.version == *version && pin.arch == arch);
+    tools.filter(|version| !is_pinned(version)).map(|version| (version.clone(), arch.to_owned())).collect()
+}
+
+/// Pins those releases in the plan, from the ones in `input`.
+pub(crate) fn pin_test_restore_releases(input: &Input<'_>, plan: &mut Plan, arch: &str) -> Result<(), Vec<Refusal>> {
+    let mut findings = Findings::default();
+    for (version, _) in test_restore_releases(plan, arch) {
+        let Some(pin) = input.releases.iter().find(|pin| pin.version == version && pin.arch == arch) else {
+            let words = Words {
+                seen: why_missing(input, &version, arch),
+                must: format!(
+                    "etcd {version} for linux-{arch} is available: the test restore runs on this machine, which is {arch}"
+                ),
+                fix: format!(
+                    "{}; or set verify = \"hash\" in the `backup` block to skip the test restore",
+                    where_to_put_it(input)
+                ),
+            };
+            findings.refuse("release-available", None, words, None);
+            continue;
+        };
+        if pin.checked == "first-use" {
+            warn_first_use(pin, &mut findings);
+        }
+        plan.releases.push(pin.clone());
+    }
+    plan.warnings.extend(findings.warnings);
+    if findings.refusals.is_empty() { Ok(()) } else { Err(findings.refusals) }
 }
 
 fn warn_first_use(pin: &ReleasePin, findings: &mut Findings) {

@@ -633,6 +633,12 @@ pub const RULES: &[Rule] = &[
         "Copy it to a folder that can be written, let the unit start it from there, and restart the members one by one.",
     ),
     check(
+        "unsupported-arch",
+        "A member has ETCD_UNSUPPORTED_ARCH in its environment if its next version needs it.",
+        "On arm64, etcd before 3.5 exits without it.",
+        "Set it to the host's architecture, or set settings = \"rewrite\" in the `rollout` block.",
+    ),
+    check(
         "unit-leaves-binary",
         "The unit of a member does not touch its binary as it starts.",
         "Whatever installs or links it then puts the old version back after the swap.",

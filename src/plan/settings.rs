@@ -39,7 +39,8 @@ pub fn proposed(cluster: &Cluster, way: &Way, member: &Surveyed<'_>, knowledge: 
     let stay_on = stay_on.filter(|option| !cluster.settings.contains_key(*option));
     set.extend(stay_on.map(|option| (option.to_owned(), "true".to_owned())));
     let wanted = Wanted { set, declared: declared(cluster, &way.to, knowledge) };
-    Some(rewrite(&at_start(facts), (runs, &way.to), &wanted, knowledge))
+    let rewritten = rewrite(&at_start(facts), (runs, &way.to), &wanted, knowledge);
+    Some(super::architecture::with_variable(rewritten, member, &way.to, knowledge))
 }
 
 /// Options that the spec declares, as far as a version knows them: on a climb others come later.

@@ -115,7 +115,7 @@ pub struct Preflight {
     pub user: Option<String>,
     /// The member's own arguments, exactly.
     pub args: Vec<String>,
-    /// `ETCD_UNSUPPORTED_ARCH`, if the member has it.
+    /// `ETCD_UNSUPPORTED_ARCH`, if the binary needs it on this host.
     pub unsupported_arch: Option<String>,
     pub wanted: Version,
 }

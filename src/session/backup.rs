@@ -21,7 +21,8 @@ impl Session {
         let wanted = self.plan_backup(&live, &Found::default())?.wanted;
         live.found = get(self, wanted, events).await?;
         let missing = || SessionError::NoTools { missing: live.found.missing.clone() };
-        let plan = self.plan_backup(&live, &live.found)?.plan.ok_or_else(missing)?;
+        let mut plan = self.plan_backup(&live, &live.found)?.plan.ok_or_else(missing)?;
+        self.add_test_restore_releases(&mut plan, &mut live, events).await?;
         let taken = Mutex::new(None);
         let watch = |event: Event| {
             if let Some(summary) = summary(&plan, &event)

@@ -133,8 +133,9 @@ impl Session {
         }
         tracing::debug!("planning");
         match decide(&live, &found) {
-            Ok(plan) => {
+            Ok(mut plan) => {
                 live.found = found;
+                self.add_test_restore_releases(&mut plan, &mut live, events).await?;
                 Ok(Planned { plan: self.at_its_pace(plan), live })
             }
             Err(refusals) => Err(SessionError::Refused(refusals)),
@@ -193,7 +194,12 @@ impl Session {
                 )
             })
             .collect();
-        if changed.is_empty() { Ok(live) } else { Err(SessionError::Stale(changed)) }
+        if !changed.is_empty() {
+            return Err(SessionError::Stale(changed));
+        }
+        // The plan may have been made on a controller of another architecture.
+        self.add_test_restore_releases(&mut saved.clone(), &mut live, events).await?;
+        Ok(live)
     }
 
     /// The run that has carried out this very plan. What it rests on may be so again: the same versions, other data.

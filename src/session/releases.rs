@@ -8,7 +8,9 @@ use futures_util::future::join_all;
 use crate::artifact::{Checked, FETCH_STALL, Fetched, Platform, Release, resolve};
 use crate::execute::event::Event;
 use crate::execute::wait::millis;
-use crate::plan::model::{PinnedBinary, ReleasePin, StepId};
+use crate::plan::model::{PinnedBinary, Plan, ReleasePin, StepId};
+use crate::plan::{Creation, Input, pin_test_restore_releases, test_restore_releases};
+use crate::session::plan::Live;
 use crate::session::{Events, Session, SessionError};
 use crate::units::Version;
 
@@ -67,6 +69,24 @@ pub async fn get(
         }
     }
     Ok(found)
+}
+
+impl Session {
+    /// A test restore runs on the controller. If no host has its architecture, that release is fetched and pinned as well.
+    pub(super) async fn add_test_restore_releases(
+        &self,
+        plan: &mut Plan,
+        live: &mut Live,
+        events: Events<'_>,
+    ) -> Result<(), SessionError> {
+        let arch = Platform::of_controller().arch;
+        let found = get(self, test_restore_releases(plan, &arch), events).await?;
+        let input =
+            Input { releases: &found.pins(), missing_releases: &found.missing, ..self.input(live, Creation::NotKnown) };
+        pin_test_restore_releases(&input, plan, &arch).map_err(SessionError::Refused)?;
+        live.found.releases.extend(found.releases);
+        Ok(())
+    }
 }
 
 /// What was seen, without the advice: a refusal has its own place for that.

@@ -149,6 +149,29 @@ as_they_were() {
   assert_eq "$(what_is_second)" "$second" "the second etcd"
 }
 
+# The package's old binary comes back: first under the running member, then with a restart that ends in a crash loop.
+package_reinstalled() {
+  local before
+  before=$(unit_started h2)
+  on_host h2 'dpkg -i /root/p.deb >/dev/null'
+  run_expect 2 quorate drift -var release=3.2.32
+  assert_contains "$OUT" "the file is 3.1.20"
+  run_expect 0 quorate apply -auto-approve -var release=3.2.32
+  assert_contains "$OUT" "dpkg-divert --local --no-rename --add /usr/bin/etcd"
+  assert_contains "$(on_host h2 '/usr/bin/etcd --version')" 3.2.32
+  assert_eq "$(unit_started h2)" "$before" "the start of h2"
+
+  on_host h2 'sed -i "s|^ExecStart=/opt/run-etcd|ExecStart=/usr/bin/etcd|" /etc/systemd/system/etcd.service && systemctl daemon-reload &&
+    dpkg -i /root/p.deb >/dev/null && systemctl stop etcd.service && systemctl --no-block start etcd.service'
+  run_expect 2 quorate drift -var release=3.2.32
+  assert_contains "$OUT" "the file is 3.1.20, which cannot start in a 3.2 cluster"
+  run_expect 0 quorate apply -auto-approve -var release=3.2.32
+  assert_eq "$(version_of h2)" 3.2.32 "version of h2"
+
+  on_host h2 'dpkg-divert --local --no-rename --add /usr/bin/etcd >/dev/null && dpkg -i /root/p.deb >/dev/null'
+  nothing_left 3.2.32
+}
+
 says_of_h3() {
   run_expect 2 quorate status -json -var release=3.2.32
   json "$WORK/OUT" '.status.members[] | select(.name == "h3") | .unwell' | grep -F "$1"
@@ -182,6 +205,8 @@ a_start_that_fails
 say "upgraded"
 apply 3.2.32
 as_they_were
+say "the package is reinstalled"
+package_reinstalled
 say "why it ended"
 why_it_ended
 stop_writer units

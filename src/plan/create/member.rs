@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::knowledge::Feature;
+use crate::plan::architecture::ARCH_VARIABLE;
 use crate::plan::findings::{Findings, Words};
 use crate::plan::model::CreateAction;
 use crate::plan::survey::{Standing, Survey, Surveyed};
@@ -21,8 +22,8 @@ pub fn actions(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Findings) 
             another_build(input, surveyed, findings);
         }
         let arch = surveyed.and_then(|member| member.host()).map(|host| host.arch.clone()).unwrap_or_default();
-        let needs_switch = features.has(Feature::NeedsUnsupportedArchSwitch) && arch != "amd64";
-        let environment = needs_switch.then(|| ("ETCD_UNSUPPORTED_ARCH".to_owned(), arch)).into_iter().collect();
+        let variable = features.unsupported_arch(&arch).map(|arch| (ARCH_VARIABLE.to_owned(), arch.to_owned()));
+        let environment = variable.into_iter().collect();
         let mut spec = create_spec(input.cluster, declared, environment);
         spec.unit_template = input.templates.own_unit();
         spec.tells_ready = features.has(Feature::TellsReady);

@@ -67,6 +67,9 @@ pub fn plan(from: &RestoreInput<'_>) -> Result<Plan, Vec<Refusal>> {
     let pins = pins(input, &survey, &mut findings);
     hosts_ready(input, &survey, &mut findings);
     survey.members.iter().for_each(|member| anew::forced(member, &mut findings));
+    for member in &survey.members {
+        super::architecture::check_restore(member, &input.cluster.version, input.knowledge, &mut findings);
+    }
     members::one_cluster_stays(input, &survey, &mut findings);
     let to_make = members::to_make(input, &survey, &mut findings);
     start::ports_free(input.cluster, &survey, &mut findings);

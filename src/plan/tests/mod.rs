@@ -2,6 +2,7 @@
 //! read for it; and what holds of every plan, over random clusters.
 
 mod anew;
+mod architecture;
 mod authentication;
 pub(crate) mod builders;
 mod climbs;

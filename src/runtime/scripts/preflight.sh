@@ -1,7 +1,7 @@
 # Lets a binary parse arguments without starting: BINARY DIGEST USER ARCH ARG... It is run only if it has that digest, where one is
 # given. With --version, etcd parses all its flags, prints
 # its version and ends. --version stands first and last, so that no argument can swallow both. No ETCD_* of ours gets in.
-# ARCH, where given, is what the member itself has as ETCD_UNSUPPORTED_ARCH.
+# ARCH, where given, is passed as ETCD_UNSUPPORTED_ARCH.
 main() {
     binary=$1 wanted=$2 user=$3 arch=$4
     shift 4
