@@ -82,6 +82,8 @@ fn of_several_releases_that_cannot_be_had_each_is_told_of_once() {
 #[test]
 fn hosts_of_two_architectures_and_a_release_for_one() {
     let mixed = healthy("3.1.20").to("3.2.32").host("m3", |host| host.arch = "arm64".to_owned());
+    let mixed =
+        mixed.option_from("m3", "unsupported-arch", "arm64", crate::observe::inventory::OptionSource::Environment);
     assert_snapshot!(mixed.nowhere_for("arm64").refused("release-available"));
 }
 
