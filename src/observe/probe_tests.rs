@@ -481,3 +481,20 @@ fn a_certificate_is_looked_at_with_the_eyes_of_the_members_account() {
         }
     }
 }
+
+/// The output is that of etcd 3.4 on arm64.
+#[test]
+fn the_version_is_read_past_the_notice_about_the_architecture() {
+    use std::os::unix::fs::PermissionsExt as _;
+    let dir = tempfile::tempdir().unwrap();
+    let etcd = dir.path().join("etcd");
+    let text = "#!/bin/sh\n[ \"$ETCD_UNSUPPORTED_ARCH\" = arm64 ] || exit 1\n\
+                echo 'running etcd on unsupported architecture \"arm64\" since ETCD_UNSUPPORTED_ARCH is set'\n\
+                echo 'etcd Version: 3.4.23'\necho 'Go OS/Arch: linux/arm64'\n";
+    std::fs::write(&etcd, text).unwrap();
+    std::fs::set_permissions(&etcd, std::fs::Permissions::from_mode(0o755)).unwrap();
+    let functions = SCRIPT.trim_end().rsplit_once('\n').unwrap().0;
+    std::fs::write(dir.path().join("probe"), format!("{functions}\ngoarch=arm64\nversion \"$1\"\n")).unwrap();
+    let output = Command::new("sh").arg(dir.path().join("probe")).arg(&etcd).output().unwrap();
+    assert_eq!(String::from_utf8_lossy(&output.stdout), "etcd Version: 3.4.23\n");
+}

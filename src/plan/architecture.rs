@@ -26,7 +26,7 @@ fn missing<'a>(
 ) -> Option<&'a str> {
     let arch = knowledge.features(version).unsupported_arch(&member.host()?.arch)?;
     // A wrapper script may set it, which only shows in the environment of a running process.
-    let is_unknown = facts.started_by_other && (facts.environment_unread || member.etcd().is_none());
+    let is_unknown = facts.started_by_other && facts.environment_unread;
     // etcd reads it even when a config file hides all other variables.
     let is_it = |set: &OptionFact| set.name == OPTION && set.source == OptionSource::Environment && set.value == arch;
     (!is_unknown && !facts.options.iter().any(is_it)).then_some(arch)
@@ -100,7 +100,7 @@ fn refuse(member: &Surveyed<'_>, (version, arch): (&Version, &str), alternative:
         (None, None) => format!("set {ARCH_VARIABLE}={arch} in the member's environment"),
     };
     let words = Words {
-        seen: format!("{} is on {arch}, and would be started without {ARCH_VARIABLE}={arch}", member.view.name),
+        seen: format!("the member would start without {ARCH_VARIABLE}={arch}"),
         must: format!("etcd {version} exits on {arch} unless that variable is set"),
         fix: format!("{fix}{alternative}"),
     };
