@@ -123,6 +123,9 @@ by_hand_after() {
     anew=(-anew)
   fi
   restore 3.1.20 "${anew[@]}"
+  for member in m1 m2 m3; do
+    assert_eq "$(head -n 1 "$SPEC/members/$member/pid")" "$(pid_of "$member")" "the pid file of $member"
+  done
   as_of_backup "$v3" -
 }
 
