@@ -63,22 +63,24 @@ impl LiveMember<'_> {
             };
             return Ok(Verified { check, keys: None });
         }
-        let restored = copy.digest_at(Some(at)).await.map_err(BackupError::of_copy)?;
         let summary = |digest: &KeyDigest| format!("{} keys, digest {}", digest.keys, digest.digest.short());
-        let changed_since = match live {
-            LiveSummary::Digest(live) if live == restored => 0,
+        let (restored, changed_since) = match live {
             LiveSummary::Digest(live) => {
-                let at_revision = |digest| format!("{} at revision {at}", summary(digest));
-                return Err(BackupError::Differs {
-                    what: "keys",
-                    restored: at_revision(&restored),
-                    live: at_revision(&live),
-                });
+                let restored = copy.digest_at(Some(at)).await.map_err(BackupError::of_copy)?;
+                if restored != live {
+                    let at_revision = |digest| format!("{} at revision {at}", summary(digest));
+                    let (restored, live) = (at_revision(&restored), at_revision(&live));
+                    return Err(BackupError::Differs { what: "keys", restored, live });
+                }
+                (restored, 0)
             }
-            LiveSummary::Hash(_) | LiveSummary::Compacted => match compare_copy(copy, self.client, at).await? {
-                Comparison::Equal(coverage) => coverage.changed_since,
-                Comparison::Differs(mismatch) => return Err(key_differs(&mismatch)),
-            },
+            // The live member has already accepted these credentials, so a denial comes from the copy.
+            LiveSummary::Hash(_) | LiveSummary::Compacted => {
+                match compare_copy(copy, self.client, at).await.map_err(BackupError::of_copy)? {
+                    Comparison::Equal(coverage) => (coverage.digest, coverage.changed_since),
+                    Comparison::Differs(mismatch) => return Err(key_differs(&mismatch)),
+                }
+            }
         };
         let except = match changed_since {
             0 => String::new(),

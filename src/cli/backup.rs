@@ -82,7 +82,7 @@ pub fn list(context: &Context) -> Result<Exit, Failure> {
 }
 
 pub fn verify(args: &BackupVerifyArgs, context: &Context) -> Result<Exit, Failure> {
-    let is_path = args.id != ALL && (args.id.contains('/') || Path::new(&args.id).is_file());
+    let is_path = args.id != ALL && (args.id.contains('/') || Path::new(&args.id).exists());
     let verified = if is_path { vec![verify_path(&args.id)?] } else { verify_kept(args, context)? };
     let screen = &context.screen;
     screen.out.write(&match screen.format {

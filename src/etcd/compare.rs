@@ -24,9 +24,10 @@ pub(crate) enum Comparison<T, D> {
 }
 
 /// How many keys of a restored copy could be compared with a live member.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct CopyCoverage {
-    pub equal: u64,
+    /// Of all keys of the copy.
+    pub digest: KeyDigest,
     /// Keys that clients changed or deleted after the snapshot, and whose earlier value was compacted.
     pub changed_since: u64,
 }
@@ -85,7 +86,7 @@ pub(crate) async fn compare_copy(
 ) -> Result<Comparison<CopyCoverage, KeyMismatch>, EtcdError> {
     let at = copy.signed("Range", revision)?;
     let (mut copy, mut live) = (KeyStream::new(copy, revision), KeyStream::new(live, revision));
-    let mut coverage = CopyCoverage::default();
+    let (mut digest, mut changed_since) = (Digester::default(), 0);
     loop {
         copy.fill().await?;
         match live.fill().await {
@@ -96,17 +97,21 @@ pub(crate) async fn compare_copy(
             filled => filled?,
         }
         let order = match (copy.buffered.front(), live.buffered.front()) {
-            (None, None) => return Ok(Comparison::Equal(coverage)),
+            (None, None) => {
+                return Ok(Comparison::Equal(CopyCoverage { digest: digest.done(Some(revision)), changed_since }));
+            }
             (Some(in_copy), Some(in_live)) => in_copy.key.cmp(&in_live.key),
             (Some(_), None) => Ordering::Less,
             (None, Some(_)) => Ordering::Greater,
         };
         let in_copy = order.is_le().then(|| copy.buffered.pop_front()).flatten();
         let in_live = order.is_ge().then(|| live.buffered.pop_front()).flatten();
+        in_copy.iter().for_each(|kv| digest.take(kv));
         if in_copy == in_live {
-            coverage.equal += 1;
-        } else if live.revision.is_none() && later_writes_explain(in_copy.as_ref(), in_live.as_ref(), at) {
-            coverage.changed_since += u64::from(in_copy.is_some());
+            continue;
+        }
+        if live.revision.is_none() && later_writes_explain(in_copy.as_ref(), in_live.as_ref(), at) {
+            changed_since += u64::from(in_copy.is_some());
         } else {
             let modified = |kv: &pb::KeyValue| Revision(kv.mod_revision.unsigned_abs());
             return Ok(Comparison::Differs(KeyMismatch {
