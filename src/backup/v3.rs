@@ -7,7 +7,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use super::manifest::{Check, SNAPSHOT, V3Content};
 use super::trial::{Release, Start, Trial, deadline_for};
-use super::v3_compare::{LiveMember, LiveSummary, Verified};
+use super::v3_compare::{LiveMember, LiveSummary, ReadPlan, Verified};
 use super::{BackupError, Progress, Request, V3Part, folder};
 use crate::etcd::snapshot::{self, SnapshotFacts};
 use crate::etcd::{Client, SnapshotDb};
@@ -86,8 +86,9 @@ pub(super) async fn prove(
     saved: &Saved,
 ) -> Result<(V3Content, Vec<Check>), BackupError> {
     let (path, size, data_dir) = (dir.join(SNAPSHOT), saved.facts.size, dir.join("trial-v3"));
-    let revisions = SnapshotDb::read(&path, SnapshotDb::revisions).await;
-    let revision = revisions.map_err(|error| BackupError::not_a_snapshot(&path, &error))?.current;
+    let plan = SnapshotDb::read(&path, |db| Ok(ReadPlan { revision: db.revisions()?.current, splits: db.splits()? }));
+    let plan = plan.await.map_err(|error| BackupError::not_a_snapshot(&path, &error))?;
+    let revision = plan.revision;
     let source = LiveMember { name: request.source.name, client: request.source.client };
     let restore = async {
         let within = deadline_for(size);
@@ -98,11 +99,11 @@ pub(super) async fn prove(
         (request.progress)(Progress::Comparing { within });
         Ok::<_, BackupError>(trial)
     };
-    let read_live = async { Ok(follower.unwrap_or(source).summarize(part.compare, revision).await) };
+    let read_live = async { Ok(follower.unwrap_or(source).summarize(part.compare, &plan).await) };
     let (live, trial) = tokio::try_join!(read_live, restore)?;
     let compared = async {
         check_revision(&trial.client, revision, saved).await?;
-        compare(part, (follower, source), live, &trial.client, revision).await
+        compare(part, (follower, source), live, &trial.client, &plan).await
     };
     let compared = compared.await;
     trial.stop().await;
@@ -132,14 +133,14 @@ async fn compare(
     (follower, source): (Option<LiveMember<'_>>, LiveMember<'_>),
     live: Result<LiveSummary, BackupError>,
     copy: &Client,
-    at: Revision,
+    plan: &ReadPlan,
 ) -> Result<(Verified, Option<Check>), BackupError> {
-    let compared = async { follower.unwrap_or(source).compare(live?, copy, at).await }.await;
+    let compared = async { follower.unwrap_or(source).compare(live?, copy, plan).await }.await;
     let (follower, error) = match (follower, compared) {
         (Some(follower), Err(error)) => (follower, error),
         (_, compared) => return Ok((compared?, None)),
     };
-    let verified = source.compare(source.summarize(part.compare, at).await?, copy, at).await?;
+    let verified = source.compare(source.summarize(part.compare, plan).await?, copy, plan).await?;
     let problem = Check {
         what: format!("comparison with follower {}", follower.name),
         result: format!("failed, so {} was used: {}", source.name, Advised::of(&error.to_string()).seen),

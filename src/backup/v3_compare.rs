@@ -16,6 +16,13 @@ pub(crate) struct LiveMember<'a> {
     pub client: &'a Client,
 }
 
+/// What to read from the copy and the live member, as found in the snapshot file.
+pub(super) struct ReadPlan {
+    pub revision: Revision,
+    /// Keys at which to end the ranges.
+    pub splits: Vec<Vec<u8>>,
+}
+
 /// A live member's key space at the snapshot's revision.
 pub(super) enum LiveSummary {
     Hash(HashKv),
@@ -32,7 +39,8 @@ pub(super) struct Verified {
 }
 
 impl LiveMember<'_> {
-    pub(super) async fn summarize(&self, method: V3Compare, at: Revision) -> Result<LiveSummary, BackupError> {
+    pub(super) async fn summarize(&self, method: V3Compare, plan: &ReadPlan) -> Result<LiveSummary, BackupError> {
+        let at = plan.revision;
         // After this barrier a follower has applied the snapshot's revision.
         self.client.linearizable_read().await?;
         if method == V3Compare::HashKv {
@@ -41,7 +49,7 @@ impl LiveMember<'_> {
                 hash => return Ok(LiveSummary::Hash(hash?)),
             }
         }
-        match self.client.digest_at(Some(at)).await {
+        match self.client.digest_in_ranges(at, &plan.splits).await {
             Err(EtcdError::Compacted { .. }) => Ok(LiveSummary::Compacted),
             digest => Ok(LiveSummary::Digest(digest?)),
         }
@@ -52,8 +60,9 @@ impl LiveMember<'_> {
         &self,
         live: LiveSummary,
         copy: &Client,
-        at: Revision,
+        plan: &ReadPlan,
     ) -> Result<Verified, BackupError> {
+        let at = plan.revision;
         if let LiveSummary::Hash(live) = live
             && hashes_match(live, copy, at).await?
         {
@@ -66,7 +75,7 @@ impl LiveMember<'_> {
         let summary = |digest: &KeyDigest| format!("{} keys, digest {}", digest.keys, digest.digest.short());
         let (restored, changed_since) = match live {
             LiveSummary::Digest(live) => {
-                let restored = copy.digest_at(Some(at)).await.map_err(BackupError::of_copy)?;
+                let restored = copy.digest_in_ranges(at, &plan.splits).await.map_err(BackupError::of_copy)?;
                 if restored != live {
                     let at_revision = |digest| format!("{} at revision {at}", summary(digest));
                     let (restored, live) = (at_revision(&restored), at_revision(&live));
@@ -76,7 +85,7 @@ impl LiveMember<'_> {
             }
             // The live member has already accepted these credentials, so a denial comes from the copy.
             LiveSummary::Hash(_) | LiveSummary::Compacted => {
-                match compare_copy(copy, self.client, at).await.map_err(BackupError::of_copy)? {
+                match compare_copy(copy, self.client, at, &plan.splits).await.map_err(BackupError::of_copy)? {
                     Comparison::Equal(coverage) => (coverage.digest, coverage.changed_since),
                     Comparison::Differs(mismatch) => return Err(key_differs(&mismatch)),
                 }

@@ -61,8 +61,8 @@ struct KeyStream<'a> {
 }
 
 impl<'a> KeyStream<'a> {
-    fn new(client: &'a Client, revision: Revision) -> Self {
-        Self { pages: Pages::new(client), buffered: VecDeque::new(), revision: Some(revision) }
+    fn new(client: &'a Client, revision: Revision, splits: &'a [Vec<u8>]) -> Self {
+        Self { pages: Pages::new(client, splits), buffered: VecDeque::new(), revision: Some(revision) }
     }
 
     /// Buffers the next key, unless there is none.
@@ -83,9 +83,10 @@ pub(crate) async fn compare_copy(
     copy: &Client,
     live: &Client,
     revision: Revision,
+    splits: &[Vec<u8>],
 ) -> Result<Comparison<CopyCoverage, KeyMismatch>, EtcdError> {
     let at = copy.signed("Range", revision)?;
-    let (mut copy, mut live) = (KeyStream::new(copy, revision), KeyStream::new(live, revision));
+    let (mut copy, mut live) = (KeyStream::new(copy, revision, splits), KeyStream::new(live, revision, splits));
     let (mut digest, mut changed_since) = (Digester::default(), 0);
     loop {
         copy.fill().await?;
@@ -143,7 +144,7 @@ pub(crate) async fn compare_members(
     reference: &Client,
     others: &[&Client],
 ) -> Result<Comparison<KeyDigest, PageMismatch>, EtcdError> {
-    let (mut pages, mut digest, mut tries) = (Pages::new(reference), Digester::default(), 1);
+    let (mut pages, mut digest, mut tries) = (Pages::new(reference, &[]), Digester::default(), 1);
     loop {
         let mut advanced = pages.clone();
         let Some(page) = advanced.next(None).await? else { return Ok(Comparison::Equal(digest.done(None))) };

@@ -21,7 +21,16 @@ impl Client {
             Some(revision) => revision,
             None => self.linearizable_read().await?,
         };
-        let (mut pages, mut digest) = (Pages::new(self), Digester::default());
+        self.digest_in_ranges(revision, &[]).await
+    }
+
+    /// As [`Self::digest_at`], in ranges that end at `splits`: keys in ascending order.
+    pub(crate) async fn digest_in_ranges(
+        &self,
+        revision: Revision,
+        splits: &[Vec<u8>],
+    ) -> Result<KeyDigest, EtcdError> {
+        let (mut pages, mut digest) = (Pages::new(self, splits), Digester::default());
         while let Some(page) = pages.next(Some(revision)).await? {
             page.keys.iter().for_each(|kv| digest.take(kv));
         }

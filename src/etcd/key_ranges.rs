@@ -3,7 +3,10 @@
 //! etcd walks its index from the start of a range to the end, whatever the limit, because it reports the number of keys
 //! in the range. Paging with an open range end is therefore quadratic, and up to 3.1 every walk blocks writes.
 //!
-//! The cursor treats keys as bit strings and ends each range where a bit prefix of its start ends. It lengthens the prefix
+//! Where a snapshot of the key space is at hand, a sample of its keys splits it into ranges of about a page, and etcd walks
+//! each key about once.
+//!
+//! Otherwise the cursor treats keys as bit strings and ends each range where a bit prefix of its start ends. It lengthens the prefix
 //! when a range holds many pages, and shortens it when a range is exhausted. Consecutive ranges always touch, so a poor
 //! choice costs time but never skips a key.
 
@@ -33,7 +36,9 @@ pub(super) struct PageBounds<'a> {
 }
 
 #[derive(Debug, Clone)]
-pub(super) struct RangeCursor {
+pub(super) struct RangeCursor<'a> {
+    /// Keys in ascending order at which ranges end. Empty if none are known.
+    splits: &'a [Vec<u8>],
     /// `None` after the last page.
     range: Option<KeyRange>,
     last_key: Option<Vec<u8>>,
@@ -43,10 +48,10 @@ pub(super) struct RangeCursor {
     stride: usize,
 }
 
-impl RangeCursor {
-    pub(super) fn new() -> Self {
-        let range = Some(KeyRange { start: FIRST_KEY.to_vec(), end: NO_END.to_vec() });
-        Self { range, last_key: None, forks: BTreeSet::new(), stride: 0 }
+impl<'a> RangeCursor<'a> {
+    pub(super) fn new(splits: &'a [Vec<u8>]) -> Self {
+        let range = Some(up_to_next_split(FIRST_KEY.to_vec(), splits));
+        Self { splits, range, last_key: None, forks: BTreeSet::new(), stride: 0 }
     }
 
     /// The range to request next, or `None` when all keys have been read.
@@ -83,6 +88,9 @@ impl RangeCursor {
         if start == NO_END {
             return None;
         }
+        if !self.splits.is_empty() {
+            return Some(up_to_next_split(start, self.splits));
+        }
         // An end is a prefix whose last bit is set. Without that bit it covers the exhausted range and its sibling.
         let parent =
             (start.len() * 8).saturating_sub(start.last().map_or(0, |byte| byte.trailing_zeros() as usize) + 1);
@@ -91,6 +99,11 @@ impl RangeCursor {
         let end = prefix_end(&start, bits).unwrap_or_else(|| NO_END.to_vec());
         Some(KeyRange { start, end })
     }
+}
+
+fn up_to_next_split(start: Vec<u8>, splits: &[Vec<u8>]) -> KeyRange {
+    let end = splits.get(splits.partition_point(|split| *split <= start)).map_or(NO_END, Vec::as_slice).to_vec();
+    KeyRange { start, end }
 }
 
 /// The length in bits of the longest common prefix.
@@ -123,9 +136,9 @@ mod tests {
     }
 
     /// Reads `keys` from a model of etcd's Range call, and asserts that each comes once, in order.
-    fn read_all(keys: impl IntoIterator<Item = Vec<u8>>, limit: usize) -> Cost {
+    fn read_all(keys: impl IntoIterator<Item = Vec<u8>>, limit: usize, splits: &[Vec<u8>]) -> Cost {
         let keys: Vec<Vec<u8>> = keys.into_iter().collect::<BTreeSet<_>>().into_iter().collect();
-        let (mut cursor, mut cost, mut read) = (RangeCursor::new(), Cost::default(), 0);
+        let (mut cursor, mut cost, mut read) = (RangeCursor::new(splits), Cost::default(), 0);
         while let Some(KeyRange { start, end }) = cursor.range() {
             let from = keys.partition_point(|key| key < start);
             let to = keys.partition_point(|key| end == NO_END || key < end);
@@ -165,17 +178,21 @@ mod tests {
             }),
         ];
         for (name, layout) in layouts {
-            let cost = read_all((0..KEYS).map(layout), LIMIT);
+            let cost = read_all((0..KEYS).map(layout), LIMIT, &[]);
             // With an open range end, each of the 1,000 pages would walk half the keys on average: 500 times KEYS.
             assert!(cost.walked <= 12 * KEYS as usize, "{name}: {cost:?}");
             assert!(cost.requests <= 5 * KEYS as usize / LIMIT, "{name}: {cost:?}");
+
+            let sample: BTreeSet<_> = (0..KEYS).filter(|&n| (scrambled(n) >> 32) % 25 == 7).map(layout).collect();
+            let cost = read_all((0..KEYS).map(layout), LIMIT, &Vec::from_iter(sample));
+            assert!(cost.walked <= 2 * KEYS as usize, "{name} with splits: {cost:?}");
         }
     }
 
     #[test]
     fn a_key_space_of_one_page_takes_one_request() {
-        assert_eq!(read_all([], 10).requests, 1);
-        assert_eq!(read_all((1..=10).map(|byte| vec![byte]), 10).requests, 1);
+        assert_eq!(read_all([], 10, &[]).requests, 1);
+        assert_eq!(read_all((1..=10).map(|byte| vec![byte]), 10, &[]).requests, 1);
     }
 
     proptest! {
@@ -186,8 +203,9 @@ mod tests {
                 0..200,
             ),
             limit in 1usize..6,
+            splits in prop::collection::btree_set(prop::collection::vec(any::<u8>(), 0..3), 0..3),
         ) {
-            read_all(keys, limit);
+            read_all(keys, limit, &Vec::from_iter(splits));
         }
     }
 }

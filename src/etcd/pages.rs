@@ -36,13 +36,14 @@ pub(super) struct Page {
 #[derive(Clone)]
 pub(super) struct Pages<'a> {
     client: &'a Client,
-    cursor: RangeCursor,
+    cursor: RangeCursor<'a>,
     limit: u64,
 }
 
 impl<'a> Pages<'a> {
-    pub(super) fn new(client: &'a Client) -> Self {
-        Self { client, cursor: RangeCursor::new(), limit: FIRST_PAGE_KEYS }
+    /// `splits` are keys in ascending order at which to end ranges, if any are known.
+    pub(super) fn new(client: &'a Client, splits: &'a [Vec<u8>]) -> Self {
+        Self { client, cursor: RangeCursor::new(splits), limit: FIRST_PAGE_KEYS }
     }
 
     /// The next page at `revision`, or at the member's newest revision. A page may be empty. An error does not move the position.

@@ -2,7 +2,9 @@
 //!
 //! Bucket and key names are those of etcd's `server/storage/schema`, unchanged since 3.0.
 
+use std::collections::BTreeSet;
 use std::fs::File;
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::ops::ControlFlow;
 use std::path::Path;
 
@@ -11,6 +13,11 @@ use prost::Message as _;
 use super::bolt::{Bolt, BoltError, Bucket, field};
 use super::grpc::pb;
 use crate::units::{Minor, Revision};
+
+/// One key is sampled for about this many bytes of records, which is half a page.
+const BYTES_PER_SPLIT: u64 = 512 * 1024;
+/// A small record counts as this many bytes, so that at least one in 1,024 is sampled.
+const MIN_RECORD_WEIGHT: u64 = 512;
 
 /// The revisions that a snapshot ends at.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -54,6 +61,20 @@ impl SnapshotDb {
             }
         }
         Ok(SnapshotRevisions { current, last_record })
+    }
+
+    /// A sample of the keys, in ascending order, that splits the key space into ranges of at most a page or two.
+    pub(crate) fn splits(&self) -> Result<Vec<Vec<u8>>, BoltError> {
+        let mut splits = BTreeSet::new();
+        self.bolt.scan_backwards(&self.keys, |revision, record| {
+            // By hash, because a fixed stride could fall in step with a client that writes to several prefixes in turn.
+            let draw = BuildHasherDefault::<DefaultHasher>::default().hash_one(revision) % BYTES_PER_SPLIT;
+            if draw < (record.len() as u64).max(MIN_RECORD_WEIGHT) {
+                splits.extend(pb::KeyValue::decode(record).ok().map(|kv| kv.key));
+            }
+            ControlFlow::<()>::Continue(())
+        })?;
+        Ok(splits.into_iter().collect())
     }
 
     /// The minor version of the data: the cluster version, or the storage version (3.6+) if that is newer.

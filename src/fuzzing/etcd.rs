@@ -65,7 +65,7 @@ pub fn snapshot(bytes: &[u8]) {
             assert!(matches!(another, Err(SnapshotFileError::AnotherSnapshot { .. })));
             // A whole file may still hold any pages: reading them fails or succeeds, and never panics.
             drop(doors::block_on(crate::etcd::SnapshotDb::read(&path, |db| {
-                Ok((db.revisions().is_ok(), db.minor().is_ok(), db.has_kubernetes_keys().is_ok()))
+                Ok((db.revisions().is_ok(), db.minor().is_ok(), db.splits().is_ok(), db.has_kubernetes_keys().is_ok()))
             })));
             // Any byte of it counts.
             let at = usize::from(content[0]) * 7 % file.len();

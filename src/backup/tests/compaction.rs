@@ -59,10 +59,12 @@ async fn differences_are_found_after_the_revision_was_compacted() {
 
     live.delete(b"key-1").await.unwrap();
     compact_all(&live).await;
-    let Comparison::Equal(coverage) = compare_copy(&copy, &live, same).await.unwrap() else { panic!("they differ") };
+    let Comparison::Equal(coverage) = compare_copy(&copy, &live, same, &[b"key-2".to_vec()]).await.unwrap() else {
+        panic!("they differ")
+    };
     assert_eq!((coverage.digest, coverage.changed_since), (copy.digest_at(Some(same)).await.unwrap(), 2));
     let lacking = KeyMismatch { key: "\"only live\"".to_owned(), copy: None, live: Some(differing) };
-    assert_eq!(compare_copy(&copy, &live, differing).await.unwrap(), Comparison::Differs(lacking));
+    assert_eq!(compare_copy(&copy, &live, differing, &[]).await.unwrap(), Comparison::Differs(lacking));
 }
 
 #[tokio::test]
