@@ -53,7 +53,7 @@ config_rule "retention-is-a-string" {
   effect    = "exits"
   what      = "In a config file auto-compaction-retention is a string; a number ends 3.3 at start."
   why       = "From 3.3 on it may have a unit, such as 30m."
-  fix       = "Say settings = \"rewrite\" in the `rollout` block: quorate then puts it in quotes with the new binary, and takes them away with it. By hand: put it in quotes (auto-compaction-retention: \"1\") and leave the member running until its upgrade, for 3.2 does not start with them; before a way back to 3.2 take them away again."
+  fix       = "Put it in quotes (auto-compaction-retention: \"1\") and leave the member running until its upgrade, for 3.2 does not start with them; before a way back to 3.2 take them away again."
   sources   = ["observed 3.3.27"]
 }
 
@@ -324,6 +324,7 @@ config_rule "discovery-fallback-not-proxy" {
   rule     = "value-refused"
   option   = "discovery-fallback"
   values   = ["proxy"]
+  instead  = "exit"
   effect   = "exits"
   looks_at = "arguments-and-environment"
   what     = "discovery-fallback=proxy is refused: there is no proxy any more. In a config file it has no effect."

@@ -9,6 +9,7 @@ use super::failure::Failure;
 use super::var_flag;
 use crate::drift::Check;
 use crate::knowledge::{Knowledge, option_types};
+use crate::plan::obsolete::is_obsolete;
 use crate::plan::{Slip, slips_of_settings};
 use crate::spec::{self, Diagnostic, Diagnostics, GivenOnLine, Inputs, Names, OptionName, Takes, UnfitSetting};
 use crate::units::{Minor, Version, has_extension};
@@ -36,7 +37,8 @@ fn unfit(settings: &BTreeMap<String, String>, version: &Version) -> Vec<UnfitSet
     let as_unfit = |Slip { option, must, fix, .. }: Slip| {
         let is_value = known.has_flag(&option, version);
         let detail = if is_value { format!("{must} {fix}") } else { format!("{must}. Instead, {fix}.") };
-        UnfitSetting { option, is_value, detail }
+        let is_obsolete = settings.get(&option).is_some_and(|value| is_obsolete(&option, value, version, known));
+        UnfitSetting { option, is_value, is_obsolete, detail }
     };
     slips.map(as_unfit).collect()
 }

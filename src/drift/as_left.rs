@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::drift::Input;
 use crate::drift::judge::{Judged, Words, one};
 use crate::knowledge::Knowledge;
-use crate::observe::inventory::{Inventory, MemberFacts};
+use crate::observe::inventory::{Inventory, MemberFacts, OptionSource};
 use crate::plan::survey::{Survey, Surveyed};
 use crate::units::{MemberName, Sha256, Version};
 use crate::view::whole_second;
@@ -30,6 +30,9 @@ struct StartedWith {
     unit_sha256: Option<Sha256>,
     /// Options that etcd knows, and their values.
     options: BTreeMap<String, String>,
+    /// The environment of the process could not be read, so `options` lacks what is set there.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    environment_unread: bool,
     /// What it ran, and the digest of that.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     binary: Option<(Version, Sha256)>,
@@ -47,6 +50,7 @@ impl StartedWith {
             seen_at: seen_at.to_owned(),
             unit_sha256: unit.and_then(|unit| unit.sha256),
             options: options_of(facts, knowledge),
+            environment_unread: facts.environment_unread && facts.config_file.is_none(),
             binary: member.running_sha256().map(|sha256| (etcd.server_version.clone(), sha256)),
             peer_urls: peer_urls(member),
         })
@@ -165,7 +169,13 @@ pub fn options(input: &Input<'_>, member: &Surveyed<'_>, facts: &MemberFacts) ->
     let before = known(input, member)?;
     let now = options_of(facts, input.knowledge);
     let names: BTreeSet<&String> = before.options.keys().chain(now.keys()).collect();
-    let free = names.into_iter().filter(|name| !input.cluster.settings.contains_key(*name) && !facts.is_guessed(name));
+    let was_unread = |name: &str| {
+        before.environment_unread
+            && !before.options.contains_key(name)
+            && facts.option(name).is_some_and(|option| option.source == OptionSource::Environment)
+    };
+    let is_comparable = |name: &str| !facts.is_guessed(name) && !was_unread(name);
+    let free = names.into_iter().filter(|name| !input.cluster.settings.contains_key(*name) && is_comparable(name));
     let told = |name: &str, value: Option<&String>| match value {
         Some(value) => format!("{name} = \"{value}\""),
         None => format!("{name} is not set"),

@@ -54,6 +54,11 @@ pub enum Check {
     CertificateReadable,
     CertificateValid,
     CertificateLasts,
+    NoForcedCluster,
+    LogThere,
+    DataAtNextStart,
+    StartPermitted,
+    MemberRestartable,
 }
 
 /// How soon somebody should look.
@@ -90,7 +95,7 @@ use Nature::{Undeclared, Unwell};
 use Severity::{Critical, Warning};
 
 impl Check {
-    pub const ALL: [Self; 44] = [
+    pub const ALL: [Self; 49] = [
         ClusterCreated,
         OneCluster,
         OneLeader,
@@ -135,6 +140,11 @@ impl Check {
         CertificateReadable,
         CertificateValid,
         CertificateLasts,
+        NoForcedCluster,
+        LogThere,
+        DataAtNextStart,
+        StartPermitted,
+        MemberRestartable,
     ];
 
     const fn about(self) -> (&'static str, Severity, Nature) {
@@ -183,6 +193,11 @@ impl Check {
             CertificateReadable => ("certificate-readable", Critical, Unwell),
             CertificateValid => ("certificate-valid", Critical, Unwell),
             CertificateLasts => ("certificate-lasts", Warning, Undeclared),
+            NoForcedCluster => ("no-forced-cluster", Critical, Unwell),
+            LogThere => ("log-there", Critical, Unwell),
+            DataAtNextStart => ("data-at-next-start", Critical, Unwell),
+            StartPermitted => ("start-permitted", Critical, Unwell),
+            MemberRestartable => ("member-restartable", Warning, Undeclared),
         }
     }
 
@@ -265,6 +280,12 @@ pub const RULES: &[Rule] = &[
         "The cluster version is the minor that all members run.",
         "Until it has moved an upgrade is not complete, and what the new minor brings is not there.",
         "`quorate plan` shows what is left to do.",
+    ),
+    rule(
+        "member-restartable",
+        "The member passes every other check that `plan` makes before it restarts a member.",
+        "Otherwise the problem shows only when an upgrade is refused, or when the member does not come back from a reboot.",
+        "Follow the advice in the finding. Its subject in JSON is the name of the planner's rule.",
     ),
     rule(
         "member-running",

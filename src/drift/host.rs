@@ -15,7 +15,7 @@ use crate::observe::inventory::{
 use crate::plan::survey::{Standing, Survey, Surveyed};
 use crate::plan::{DISK_HEADROOM, QUOTA_SHARE_PERCENT, cure_of_not_asked};
 use crate::settings::{is_as_declared, live};
-use crate::spec::model::{Runtime, Systemd};
+use crate::spec::model::{Runtime, SettingsPolicy, Systemd};
 use crate::units::{Sha256, Version};
 
 pub fn check(input: &Input<'_>, survey: &Survey<'_>, member: &Surveyed<'_>, judge: &mut Judge) {
@@ -168,7 +168,7 @@ fn asked(member: &Surveyed<'_>) -> Judged {
     facts(member)?;
     match member.standing {
         Standing::Silent { why, .. } if why.starts_with(NOT_ASKED) => {
-            one(Some(Words::new("a member that runs can be asked", why).todo(cure_of_not_asked(why))))
+            one(Some(Words::new("a member that runs can be asked", why).todo(cure_of_not_asked(why, member))))
         }
         Standing::Stopped { .. } | Standing::NeverStarted { .. } => Err("it does not run".to_owned()),
         _ => Ok(Vec::new()),
@@ -397,11 +397,15 @@ fn settings(input: &Input<'_>, member: &Surveyed<'_>) -> Judged {
     let facts = facts(member)?;
     let (guessed, known): (Vec<_>, Vec<_>) =
         input.cluster.settings.iter().partition(|(name, _)| facts.is_guessed(name));
+    let todo = match input.cluster.rollout.settings {
+        SettingsPolicy::Keep => Check::SettingsAsDeclared.rule().fix,
+        SettingsPolicy::Rewrite => "`quorate plan` shows how the member gets the declared value; or change the spec",
+    };
     let differing = known.into_iter().filter_map(|(name, declared)| {
         let live = live(facts, name, input.knowledge);
         (!is_as_declared(name, live, declared)).then(|| {
             let found = live.map_or_else(|| format!("{name} is not set"), |value| format!("{name} = \"{value}\""));
-            Words::new(format!("{name} = \"{declared}\""), found).about(name)
+            Words::new(format!("{name} = \"{declared}\""), found).about(name).todo(todo)
         })
     });
     let differing: Vec<Words> = differing.collect();

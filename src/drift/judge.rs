@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::drift::{Check, Finding, Made, Outcome};
 use crate::observe::inventory::MemberView;
-use crate::units::Advised;
+use crate::units::{Advised, MemberName};
 
 /// The words of a finding.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -64,6 +64,14 @@ impl<'a> Judge<'a> {
             }
         };
         self.checks.push(Made { check, member: view.map(|view| view.name.clone()), outcome });
+    }
+
+    /// The outcome of a check that was already taken, for this member or for the cluster. Without a member, the first
+    /// outcome in which the check does not pass, if there is one.
+    pub fn outcome(&self, check: Check, member: Option<&MemberName>) -> Option<&Outcome> {
+        let is_about = |made: &&Made| member.is_none() || made.member.is_none() || made.member.as_ref() == member;
+        let outcomes = self.checks.iter().filter(|made| made.check == check).filter(is_about).map(|made| &made.outcome);
+        outcomes.min_by_key(|outcome| **outcome == Outcome::Holds)
     }
 
     pub fn finish(self) -> (Vec<Made>, Vec<Finding>) {

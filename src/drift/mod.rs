@@ -11,6 +11,9 @@ mod cluster;
 mod host;
 mod judge;
 mod memory;
+mod restart;
+#[cfg(test)]
+mod restart_tests;
 pub mod status;
 #[cfg(test)]
 mod strangers_tests;
@@ -26,10 +29,12 @@ pub use checks::{Check, RULES, Severity};
 use crate::knowledge::Knowledge;
 use crate::observe::inventory::Inventory;
 use crate::plan::model::ReleasePin;
+use crate::plan::obsolete;
 use crate::plan::survey::Survey;
 use crate::spec::model::{Cluster, DriftPolicy};
 use crate::units::{ClusterName, MemberName, Version};
 use judge::Judge;
+use restart::RestartBlockers;
 
 /// Everything that drift is told from.
 #[derive(Clone, Copy)]
@@ -188,14 +193,19 @@ impl Drift {
 /// Holds what was seen against what is declared and what must be well.
 #[must_use]
 pub fn find(input: &Input<'_>) -> Drift {
+    let (cluster, _) = obsolete::set_aside(input.cluster, input.inventory, input.knowledge);
+    let input = &Input { cluster: &cluster, ..*input };
     let survey = Survey::of(input.inventory);
+    let blockers = RestartBlockers::find(input);
     let mut judge = Judge::new(&input.policy.ignore);
     cluster::check(input, &survey, &mut judge);
     memory::check(input, &survey, &mut judge);
     for member in &survey.members {
         host::check(input, &survey, member, &mut judge);
+        blockers.report(&survey, member, &mut judge);
     }
     let (checks, mut findings) = judge.finish();
+    restart::order_advice(&mut findings);
     memory::holds_back(input, &mut findings);
     // The urgent ones first; else in the order of the checks.
     findings.sort_by_key(|finding| finding.severity != Severity::Critical);

@@ -14,10 +14,11 @@ use crate::execute::journal::{Detail, EffectResult};
 use crate::execute::wait::millis;
 use crate::observe::inventory::V2Entries;
 use crate::observe::wal::{self, WalTail};
-use crate::plan::SERVE_V2_AGAIN;
+use crate::plan::advice;
 use crate::plan::model::{Action, RaftSnapshots, Step, V2KeysInSnapshot};
 use crate::plan::raft_snapshots::{MOST_NO_OPS, until_next};
 use crate::runtime::newest_raft_snapshot;
+use crate::spec::model::Cluster;
 use crate::units::{Bytes, MemberName, RaftIndex};
 
 /// No-ops that are under way at a time: clients go on beside them.
@@ -111,7 +112,7 @@ pub async fn take(performer: &Performer<'_>, step: &Step) -> Result<EffectResult
                 .filter_map(|one| Some(format!("{} ({}, for one)", one.name, one.v2_key.as_ref()?)))
                 .collect();
             if !holders.is_empty() && wanted.v2_keys == V2KeysInSnapshot::Refused {
-                return Ok(holds_v2_keys(&holders));
+                return Ok(holds_v2_keys(&holders, &performer.plan.declared));
             }
             let reached = members.iter().map(|one| (one.name.clone(), one.newest.unwrap_or_default())).collect();
             return Ok(done(Detail::RaftSnapshots { no_ops: sent, reached }));
@@ -208,7 +209,9 @@ fn not_taken(names: &[&str], start: RaftIndex, when: &str) -> EffectResult {
 }
 
 /// 3.6 would end at its start on what the snapshot holds. Asking the members does not tell: from 3.4 on they do not serve it.
-fn holds_v2_keys(names: &[String]) -> EffectResult {
+fn holds_v2_keys(names: &[String], cluster: &Cluster) -> EffectResult {
+    let delete =
+        advice::missing_to_delete_v2_keys(cluster).map(|missing| format!(", with {missing}")).unwrap_or_default();
     EffectResult::Failed {
         reason: format!(
             "{}: keys, users or roles of the v2 API are in the v2 store still, though it is not served: the new version ends at its start \
@@ -217,10 +220,11 @@ fn holds_v2_keys(names: &[String]) -> EffectResult {
         ),
         log: Vec::new(),
         todo: vec![
-            format!("nothing was stopped. To have them back in sight: {SERVE_V2_AGAIN}"),
-            "then save what you need of them, and apply this again with v2_content = \"delete\" and without that option: a backup holds \
-             them, then they are deleted"
-                .to_owned(),
+            format!("nothing was stopped. To read them, {}", advice::to_serve_v2_again(cluster)),
+            format!(
+                "then save what you need, declare the new version again{delete}, and apply: the keys are backed up and \
+                 deleted"
+            ),
         ],
     }
 }

@@ -185,7 +185,7 @@ async fn taken_for_removed(
             "nothing was stopped; the cluster serves as before, and may stay at its version".to_owned(),
             format!(
                 "why: `quorate explain members-taken-for-removed`; a cluster made of a backup has its members written anew: \
-                 `quorate restore {}`, then raise the version again",
+                 declare the version that the members run, `quorate restore {}`, then raise the version again",
                 performer.run
             ),
         ],

@@ -2,10 +2,12 @@
 //!
 //! In come the hosts that were named and an [`Inventory`]; out go a draft to look with, what to look at next (another
 //! unit, members that nobody named), and the text of the spec. Pure functions: the session looks, the command line writes
-//! the file. Nothing is guessed: where members differ, the spec says nothing and a comment says so.
+//! the file. Nothing is guessed: what differs between members or could not be read is left out, with a comment.
 
+mod access;
 mod draft;
 mod runner;
+mod settings;
 mod text;
 
 #[cfg(test)]
@@ -17,6 +19,7 @@ use crate::observe::inventory::{Inventory, MemberView};
 use crate::plan::survey::Survey;
 use crate::units::{Advised, ClusterName, Version};
 
+pub(crate) use access::missing_rights;
 pub use draft::{Target, TargetError, draft, follow};
 pub use text::spec_text;
 
@@ -93,7 +96,10 @@ fn together(reasons: &[String]) -> String {
 /// The newest version that a member runs; and who runs what, where that is not all one: an upgrade was begun.
 fn version(asked: &Asked, inventory: &Inventory) -> Result<(Version, Option<String>), ImportError> {
     let survey = Survey::of(inventory);
-    let is_silent = |(_, view): &(usize, &MemberView)| view.host.why().or(view.etcd.why()).is_some();
+    let is_silent = |(_, view): &(usize, &MemberView)| {
+        view.etcd.known().is_none_or(|etcd| etcd.denied.is_some())
+            || view.host.known().is_none_or(|host| host.member.is_none())
+    };
     let silent = inventory.members.iter().enumerate().filter(is_silent);
     let silent: Vec<String> = silent
         .map(|(place, view)| format!("{}: {}", view.name, runner::nobody(view, asked.targets.get(place), asked)))

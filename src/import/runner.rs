@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Asked, ImportError, RunBy, Target};
+use super::{Asked, ImportError, RunBy, Target, access};
 use crate::observe::inventory::{EtcdProcess, HostFacts, Inventory, MemberView};
 use crate::plan::IN_A_CONTAINER;
 use crate::units::MemberName;
@@ -159,6 +159,9 @@ pub(super) fn name_by_processes(asked: &mut Asked, inventory: &Inventory) {
 
 /// Why a host shows no member, for a person.
 pub(super) fn nobody(view: &MemberView, target: Option<&Target>, asked: &Asked) -> String {
+    if let Some(denial) = access::denial(view, asked) {
+        return denial;
+    }
     let why = view.host.why().or(view.etcd.why()).unwrap_or("nothing was seen");
     let host = &view.host_label;
     let is_down = |facts: &&HostFacts| {

@@ -326,11 +326,11 @@ fn hostile_values_stay_values() {
     let situation = healthy("3.5.33").every_facts(|facts| {
         facts.data_dir.path = "/var/lib/${etcd}\"".to_owned();
         facts.binary.path = format!("/usr/bin/{hostile}\u{202e}");
-        facts.options.push(argument("log-level", "%{ if true }${x}\"\\"));
+        facts.options.push(argument("peer-cert-allowed-cn", "%{ if true }${x}\"\\"));
         facts.options.push(argument("not-an-option", hostile));
     });
     let cluster = declared(&text(&situation, &named()));
-    assert_eq!(cluster.settings["log-level"], "%{ if true }${x}\"\\");
+    assert_eq!(cluster.settings["peer-cert-allowed-cn"], "%{ if true }${x}\"\\");
     assert_eq!(cluster.settings.len(), 1);
     assert_eq!(cluster.members[0].data_dir.as_deref(), Some("/var/lib/${etcd}\""));
 }
@@ -428,4 +428,81 @@ fn members_are_asked_as_the_command_line_says() {
     let asked = Asked { certificates, etcd_user: Some("root".to_owned()), ..named() };
     let block = "  client {\n    cert = \"/pki/client.crt\"\n    key = \"/pki/client.key\"\n    user = \"root\"\n    password = var.etcd_password\n  }\n";
     assert_eq!(super::text::client(&asked), block);
+}
+
+/// Options from etcd's sample configuration and from common installers.
+const COMMON_OPTIONS: &str = "--enable-v2=true --proxy-failure-wait=1000 --discovery-fallback=proxy --logger=capnslog \
+                              --log-output=stderr --experimental-initial-corrupt-check=true --snapshot-count=5000";
+
+#[test]
+fn raising_the_version_and_allowing_rewrites_is_enough() {
+    let found = healthy("3.4.45").v2_data(0, crate::units::Bytes(1)).started_with(COMMON_OPTIONS);
+    let text = text(&found, &named());
+    let cluster = declared(&text);
+    assert_eq!(cluster.settings.keys().collect::<Vec<_>>(), ["snapshot-count"]);
+    assert!(text.contains("#   discovery-fallback, enable-v2, "), "{text}");
+    let imported = Situation { cluster, ..found };
+    assert!(imported.plan().unwrap().is_empty());
+    let plan = imported.with_rewrites().to("3.7.1").by(&["3.5.33", "3.6.14"]).plan().unwrap();
+    assert_eq!(plan.later.last().unwrap().to.to_string(), "3.7.1");
+}
+
+fn without_root(situation: Situation) -> Situation {
+    situation
+        .every_host(|host| (host.unprivileged, host.store_read_only) = (true, true))
+        .every_facts(|facts| facts.environment_unread = true)
+}
+
+#[test]
+fn what_the_account_could_not_read_is_omitted() {
+    let source = crate::observe::inventory::OptionSource::Environment;
+    let mut found = healthy("3.5.33").started_with("--max-txn-ops=256");
+    for member in ["m1", "m2", "m3"] {
+        found = found.option_from(member, "snapshot-count", "5000", source.clone());
+    }
+    let found = found.facts("m2", |facts| facts.options.retain(|option| option.name != "data-dir"));
+    let found = found.option("m3", "data-dir", "relative");
+    assert_eq!(missing_rights(&found.inventory), None);
+
+    let found = without_root(found);
+    let text = text(&found, &named());
+    let cluster = declared(&text);
+    assert_eq!(cluster.settings.keys().collect::<Vec<_>>(), ["max-txn-ops"]);
+    let data_dirs: Vec<_> = cluster.members.iter().map(|member| member.data_dir.as_deref()).collect();
+    assert_eq!(data_dirs, [Some("/var/lib/etcd"), None, None]);
+    assert!(!text.contains("store_dir"), "{text}");
+    assert!(missing_rights(&found.inventory).unwrap().contains("become = \"sudo\""));
+}
+
+#[test]
+fn a_store_that_root_cannot_write_to_is_moved() {
+    let found = healthy("3.5.33").every_host(|host| host.store_read_only = true);
+    assert_eq!(declared(&text(&found, &named())).runtime.store(), "/opt/quorate");
+}
+
+#[test]
+fn advice_names_options_of_import_and_none_that_was_given() {
+    let error =
+        |found: &Situation, asked: &Asked| spec_text(asked, &found.inventory, &KNOWLEDGE).unwrap_err().to_string();
+    let denied = "user name is empty\n  do: set `user` in the `client` block".to_owned();
+    let with_auth = healthy("3.5.33").every_etcd(|etcd| etcd.denied = Some(denied.clone()));
+    let advice = error(&with_auth, &named());
+    assert!(advice.contains("-etcd-user=root") && !advice.contains("`client` block"), "{advice}");
+    let advice = error(&with_auth, &Asked { etcd_user: Some("ann".to_owned()), ..named() });
+    assert!(advice.contains("\"ann\" exists") && !advice.contains("-etcd-user"), "{advice}");
+
+    let unreadable = healthy("3.5.33").every_host(|host| {
+        host.member = None;
+        host.notes.push("the config file /etc/etcd.yml cannot be read".to_owned());
+    });
+    let advice = error(&unreadable, &named());
+    assert!(advice.contains("/etc/etcd.yml cannot be read") && !advice.contains("-sudo"), "{advice}");
+    let unreadable = without_root(unreadable);
+    assert!(error(&unreadable, &named()).ends_with("import again with -sudo, or log in as root"));
+    assert!(error(&unreadable, &Asked { reach: Reach::Local, ..named() }).ends_with("run the import as root"));
+
+    // /proc is mounted with hidepid.
+    let hidden = without_root(healthy("3.5.33").down("m1").unit("m1", |unit| unit.active_state = "active".to_owned()));
+    let advice = error(&hidden, &named());
+    assert!(advice.contains("-sudo") && !advice.contains("systemctl start"), "{advice}");
 }

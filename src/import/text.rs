@@ -1,19 +1,17 @@
 //! The text of the first spec: what was found, with comments that say where it is from.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
+use super::access::{is_data_dir_known, missing_rights};
 use super::draft::of_target;
 use super::runner::nobody;
+use super::settings::{ImportedSettings, select_settings};
 use super::{Asked, BecomeSudo, ImportError, PASSWORD, Reach, RunBy, Target, version};
-use crate::knowledge::{FlagState, Knowledge};
+use crate::knowledge::Knowledge;
 use crate::observe::inventory::{EtcdFacts, Inventory, MemberFacts, MemberView};
 use crate::plan::host_of;
 use crate::spec;
-use crate::units::Version;
 use crate::view::{escape, whole_second};
-
-/// Options that say who a member is or where it listens: a spec says these elsewhere, or not at all.
-const OF_THE_MEMBER: [&str; 2] = ["wal-dir", "strict-reconfig-check"];
 
 /// The spec. `at`: when the look was, for a comment.
 pub fn spec_text(asked: &Asked, inventory: &Inventory, knowledge: &Knowledge) -> Result<String, ImportError> {
@@ -42,6 +40,9 @@ pub fn spec_text(asked: &Asked, inventory: &Inventory, knowledge: &Knowledge) ->
     if version.pre_release().is_some() {
         out.push_str("  rollout {\n    pre_releases = \"allow\" # without it, version names a release\n  }\n\n");
     }
+    if missing_rights(inventory).is_some() {
+        out.push_str("  # This account is not root. What it could not read is omitted, and an upgrade needs become = \"sudo\".\n");
+    }
     out.push_str(&connection(&asked.reach));
     out.push('\n');
     out.push_str(&stored(runtime(&asked.run_by), inventory));
@@ -52,6 +53,11 @@ pub fn spec_text(asked: &Asked, inventory: &Inventory, knowledge: &Knowledge) ->
             "  release {{\n    url = \"{}\"\n  }}\n\n",
             url.replace('\\', "\\\\").replace('"', "\\\"")
         ));
+    }
+    let has_auth =
+        inventory.members.iter().filter_map(|view| view.etcd.known()).any(|etcd| etcd.auth_enabled == Some(true));
+    if has_auth && asked.etcd_user.is_none() {
+        out.push_str("  # Authentication is enabled. The test restore of a backup needs `user` and `password` in a `client` block.\n");
     }
     let client = client(asked);
     if !client.is_empty() {
@@ -66,7 +72,7 @@ pub fn spec_text(asked: &Asked, inventory: &Inventory, knowledge: &Knowledge) ->
     for (view, target) in inventory.members.iter().zip(&asked.targets) {
         write_member(&mut out, asked, view, target)?;
     }
-    write_settings(&mut out, inventory, &version, knowledge);
+    write_settings(&mut out, &select_settings(inventory, &version, knowledge));
     let mut out = out.trim_end().to_owned();
     out.push_str("\n}\n");
     let laid_out = spec::format(&out);
@@ -116,8 +122,9 @@ pub(super) fn client(asked: &Asked) -> String {
 
 /// With a place for releases, where the usual one cannot be written.
 fn stored(runtime: String, inventory: &Inventory) -> String {
-    let is_read_only = inventory.members.iter().filter_map(|view| view.host.known()).any(|host| host.store_read_only);
-    if !is_read_only {
+    // Only root can tell a read-only file system from a lack of rights.
+    let mut hosts = inventory.members.iter().filter_map(|view| view.host.known());
+    if !hosts.any(|host| host.store_read_only && !host.unprivileged) {
         return runtime;
     }
     runtime.replacen(
@@ -160,7 +167,7 @@ fn write_member(out: &mut String, asked: &Asked, view: &MemberView, target: &Tar
     }
     let data_dir = &facts.data_dir.path;
     let is_usual = matches!(&asked.run_by, RunBy::Folder(dir) if *data_dir == format!("{dir}/{}/data", view.name));
-    if !is_usual {
+    if !is_usual && is_data_dir_known(facts) {
         out.push_str(&format!("    data_dir = {}\n", quoted(data_dir)));
     }
     // Where they differ, each says its own: who reads one member need not look at the others.
@@ -190,63 +197,56 @@ fn own_connection(target: &Target, address: &str) -> String {
 
 /// What it is, and each of its certificates, a line each.
 fn told(facts: &MemberFacts, etcd: &EtcdFacts) -> Vec<String> {
-    let mut parts = vec![format!("{} {}", facts.binary.path, etcd.server_version)];
+    let binary = if facts.binary.path.is_empty() { "etcd" } else { &facts.binary.path };
+    let mut parts = vec![format!("{binary} {}", etcd.server_version)];
     if let Some(file) = &facts.config_file {
         parts.push(format!("configured by {file}"));
     }
-    parts.push(format!("data in {}", facts.data_dir.path));
-    parts.extend(facts.data_dir.outer_wal_dir().map(|wal| format!("its log in {wal} (wal-dir)")));
+    if is_data_dir_known(facts) {
+        parts.push(format!("data in {}", facts.data_dir.path));
+    } else {
+        parts.push("data directory unknown".to_owned());
+    }
+    let wal = facts.data_dir.outer_wal_dir().filter(|_| !facts.is_guessed("wal-dir"));
+    parts.extend(wal.map(|wal| format!("its log in {wal} (wal-dir)")));
     let certificates =
-        facts.certificates.iter().map(|one| format!("{} {} until {}", one.option, one.path, one.not_after));
+        facts.certificates.iter().filter(|one| !one.not_after.is_empty() && !facts.is_guessed(&one.option));
+    let certificates = certificates.map(|one| format!("{} {} until {}", one.option, one.path, one.not_after));
     std::iter::once(parts.join(", ")).chain(certificates).collect()
-}
-
-/// Set to what it is without it, and gone in a later version: a spec that declares it would stand in the way there.
-fn says_nothing(name: &str, value: &str, version: &Version, knowledge: &Knowledge) -> bool {
-    let newest = knowledge.rungs().iter().filter_map(|rung| knowledge.latest(rung.to)).max();
-    let ends = newest.is_some_and(|newest| matches!(knowledge.flag_state(name, newest), FlagState::Absent { .. }));
-    ends && knowledge.flag(name).and_then(|flag| flag.default(version)) == Some(value)
 }
 
 /// Names of options are 20 characters long, more or less.
 const NAMES_IN_A_LINE: usize = 4;
 
-/// Options that all members are started with alike are declared; where they differ, a comment says so.
-fn write_settings(out: &mut String, inventory: &Inventory, version: &Version, knowledge: &Knowledge) {
-    let mut values: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
-    let mut count: BTreeMap<&str, usize> = BTreeMap::new();
-    for facts in inventory.members.iter().filter_map(facts) {
-        for option in facts.options.iter().filter(|option| option.effective && knowledge.flag(&option.name).is_some()) {
-            if spec::is_said_elsewhere(&option.name)
-                || OF_THE_MEMBER.contains(&option.name.as_str())
-                || says_nothing(&option.name, &option.value, version, knowledge)
-            {
-                continue;
-            }
-            values.entry(&option.name).or_default().insert(&option.value);
-            *count.entry(&option.name).or_default() += 1;
-        }
-    }
-    let everywhere = |name: &str| count.get(name) == Some(&inventory.members.len());
-    let (alike, differing): (Vec<_>, Vec<_>) =
-        values.iter().partition(|(name, values)| values.len() == 1 && everywhere(name));
-    if !differing.is_empty() {
-        let names: Vec<&str> = differing.iter().map(|(name, _)| **name).collect();
-        out.push_str("  # Members differ in these options, so they are not declared:\n");
-        for some in names.chunks(NAMES_IN_A_LINE) {
-            out.push_str(&format!("  #   {}\n", comment(&some.join(", "))));
-        }
-    }
-    if alike.is_empty() {
+fn write_settings(out: &mut String, settings: &ImportedSettings) {
+    write_omitted(out, "Members differ in these options, so they are not declared:", &settings.differing);
+    write_omitted(
+        out,
+        "A later etcd drops these options or their values, so they are not declared:",
+        &settings.short_lived,
+    );
+    write_omitted(
+        out,
+        "These options could not be read from the running members, so they are not declared:",
+        &settings.unread,
+    );
+    if settings.declared.is_empty() {
         return;
     }
     out.push_str("  # What all members are started with. It is held against what they run with; take out what shall be free.\n  settings = {\n");
-    for (name, values) in alike {
-        for value in values.iter() {
-            out.push_str(&format!("    {name} = {}\n", quoted(value)));
-        }
+    for (name, value) in &settings.declared {
+        out.push_str(&format!("    {name} = {}\n", quoted(value)));
     }
     out.push_str("  }\n");
+}
+
+fn write_omitted(out: &mut String, heading: &str, names: &BTreeSet<String>) {
+    if !names.is_empty() {
+        out.push_str(&format!("  # {heading}\n"));
+    }
+    for line in names.iter().map(String::as_str).collect::<Vec<_>>().chunks(NAMES_IN_A_LINE) {
+        out.push_str(&format!("  #   {}\n", comment(&line.join(", "))));
+    }
 }
 
 /// A string of HCL that stands for exactly this text.

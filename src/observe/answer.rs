@@ -25,6 +25,8 @@ pub struct Answer {
     pub held_by: Option<String>,
     /// Nothing can be staged there.
     pub store_read_only: bool,
+    /// The probe did not run as root.
+    pub unprivileged: bool,
     /// There are more processes of that name than are looked at.
     pub more_processes: bool,
     pub unit: Option<Unit>,
@@ -344,6 +346,7 @@ impl Answer {
             }
             "hostname" => self.hostname = record.text.clone(),
             "systemd" => self.systemd = true,
+            "unprivileged" => self.unprivileged = true,
             "lacks" => self.lacks.push(record.text.clone()),
             "listening" => {
                 self.listening.extend(record.text.split(' ').filter_map(|port| u16::from_str_radix(port, 16).ok()));

@@ -72,6 +72,7 @@ pub fn host_facts(answer: &Answer, setup: &Setup, declared: &Declared<'_>, now: 
         elsewhere: answer.elsewhere.clone(),
         member: facts,
         store_read_only: answer.store_read_only,
+        unprivileged: answer.unprivileged,
         store_free: answer.store.as_ref().map(|space| space.free),
         store_device: answer.store.as_ref().and_then(|space| space.device),
         scratch_free: answer.scratch.as_ref().map(|space| space.free),

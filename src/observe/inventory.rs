@@ -141,6 +141,9 @@ pub struct HostFacts {
     /// Nothing can be written there by the account that looked: CoreOS and Flatcar have a /usr that is read-only.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub store_read_only: bool,
+    /// Quorate's commands do not run as root on this host. Not stored.
+    #[serde(skip)]
+    pub unprivileged: bool,
     pub store_device: Option<Device>,
     /// Free space in `/var/tmp`, where a v2 backup is made before it is pulled.
     pub scratch_free: Option<Bytes>,

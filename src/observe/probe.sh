@@ -1267,6 +1267,7 @@ tell_host() {
     hostname=
     IFS= read -r hostname 2>/dev/null </proc/sys/kernel/hostname
     tell hostname "$hostname"
+    [ "$(id -u 2>/dev/null)" = 0 ] || tell unprivileged
     [ ! -d /run/systemd/system ] || tell systemd
 }
 

@@ -95,7 +95,12 @@ pub fn forced(member: &Surveyed<'_>, findings: &mut Findings) {
             must: "a member stays in its cluster when it is started: with that option it makes one of its own, alone, and the \
                    others lose what they hold"
                 .to_owned(),
-            fix: format!("take {FORCE} out of its configuration; nobody has to be restarted for that"),
+            fix: if facts.started_by_other {
+                // Only the options of the running process are known, so the refusal stays until a restart.
+                format!("take {FORCE} out of its configuration, then restart it by hand: its unit does not start etcd directly")
+            } else {
+                format!("take {FORCE} out of its configuration; nobody has to be restarted for that")
+            },
         },
         None,
     );

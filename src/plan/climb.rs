@@ -160,7 +160,9 @@ pub fn plan(input: &Input<'_>, legs: &[Version]) -> Result<Plan, Vec<Refusal>> {
         }
         runs = Some(to.clone());
         let held = input.held.filter(|_| place == 0);
-        match leg(&Input { cluster: &cluster, inventory: &inventory, held, ..*input }) {
+        let checked =
+            restart.map_or(Ok(()), |restart| restart.check(&cluster, &Survey::of(&inventory), input.knowledge));
+        match checked.and_then(|()| leg(&Input { cluster: &cluster, inventory: &inventory, held, ..*input })) {
             Ok(next) => match &mut first {
                 None => first = Some(next),
                 Some(plan) => foresee(plan, next),

@@ -51,9 +51,9 @@ impl Findings {
         }
     }
 
-    /// Beside the last refusal: what quorate would do about it, if it were allowed to.
-    pub fn propose(&mut self, instead: &str, diff: impl Iterator<Item = String>) {
-        if let Some(refusal) = self.refusals.last_mut() {
+    /// Adds to the refusal at `place` what quorate would do about it, if it were allowed to.
+    pub fn propose(&mut self, place: usize, instead: &str, diff: impl Iterator<Item = String>) {
+        if let Some(refusal) = self.refusals.get_mut(place) {
             // It goes on the sentence.
             refusal.fix.truncate(refusal.fix.trim_end_matches('.').len());
             refusal.fix.push_str(instead);

@@ -8,8 +8,8 @@ use crate::observe::inventory::{
 };
 use crate::plan::create::in_the_way;
 use crate::plan::findings::{Findings, Words, whom};
-use crate::plan::member_list;
 use crate::plan::survey::{Standing, Survey, Surveyed};
+use crate::plan::{advice, member_list};
 use crate::spec::model::{Cluster, Ownership, Runtime};
 use crate::units::{Bytes, ClusterId, MemberId, MemberName};
 
@@ -101,7 +101,7 @@ fn answering(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Findings) {
                 Words {
                     seen: format!("the process of {} runs, and {why}", member.view.name),
                     must: "every member that runs can be asked how it is".to_owned(),
-                    fix: cure_of_not_asked(why).to_owned(),
+                    fix: cure_of_not_asked(why, member).to_owned(),
                 },
                 None,
             ),
@@ -117,7 +117,7 @@ fn answering(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Findings) {
                     must: "each declared member of a cluster that exists is on its host: a new, empty member is never \
                            put in place of an old one"
                         .to_owned(),
-                    fix: where_it_may_be(cluster, host),
+                    fix: advice::for_unreadable_member(host).unwrap_or_else(|| where_it_may_be(cluster, host)),
                 },
                 None,
             ),
@@ -143,12 +143,14 @@ fn answering(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Findings) {
 }
 
 /// What to do about a member that could not be asked, by the reason why.
-pub(crate) fn cure_of_not_asked(why: &str) -> &'static str {
+pub(crate) fn cure_of_not_asked(why: &str, member: &Surveyed<'_>) -> &'static str {
     if why.contains(NOT_THERE) {
         "correct the path (in the `client` block, where it has one), or put the file there"
-    } else {
+    } else if member.host().is_some_and(|host| host.unprivileged) {
         "let quorate read the file (`become = \"sudo\"` in the `connection` block), or give the `client` block a certificate \
          of its own"
+    } else {
+        "correct that file or URL, in the member's configuration or in the `client` block"
     }
 }
 
@@ -171,10 +173,11 @@ pub(super) fn hosts_empty(cluster: &Cluster, survey: &Survey<'_>, findings: &mut
                      an old one"
                         .to_owned()
                 },
-                fix:
+                fix: advice::for_unreadable_member(host).unwrap_or_else(|| {
                     "if this is the member, correct the `runtime` block (`unit`, `adopt`, `dir`) or the member's own `unit` or `data_dir` \
                       so that it is found; if it is of no use any more, remove it by hand; a copy that is to be kept, pack it"
-                        .to_owned(),
+                        .to_owned()
+                }),
             },
             None,
         );

@@ -8,7 +8,7 @@ use crate::observe::inventory::{CertificateFacts, MemberFacts, MemberView};
 use crate::plan::findings::{Findings, Words, whom};
 use crate::plan::survey::{Standing, Survey, Surveyed};
 use crate::plan::target::Way;
-use crate::plan::{architecture, declared, layout, packages, restart, service, settings};
+use crate::plan::{advice, architecture, declared, layout, packages, restart, service, settings};
 use crate::settings::{is_as_declared, line_to_write, live};
 use crate::spec::model::{Cluster, Member, Runtime, SettingsPolicy, Toggle};
 use crate::units::{Bytes, MemberName};
@@ -153,8 +153,10 @@ fn binary_in_place(member: &Surveyed<'_>, findings: &mut Findings) {
                     ),
                 },
                 must: "what a member is started from can be seen, and changed".to_owned(),
-                fix: "let quorate do it as root: `become = \"sudo\"` in the `connection` block, or another user"
-                    .to_owned(),
+                fix: match member.host() {
+                    Some(host) if host.unprivileged => advice::BECOME_ROOT.to_owned(),
+                    _ => "find out what denies root access on that host (SELinux, a squashed NFS mount)".to_owned(),
+                },
             },
             None,
         );
@@ -232,7 +234,7 @@ fn options_declared(
         return;
     };
     let may_change = cluster.rollout.settings == SettingsPolicy::Rewrite;
-    let beyond_reach = if may_change { settings::beyond_reach(cluster, member, knowledge) } else { BTreeMap::new() };
+    let beyond_reach = settings::beyond_reach(cluster, member, knowledge);
     for (name, declared) in cluster.settings.iter().filter(|(name, _)| !is_slip(name)) {
         let live = live(facts, name, knowledge);
         let why = beyond_reach.get(name);

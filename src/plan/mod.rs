@@ -5,6 +5,7 @@
 //! here; [`crate::execute`] makes none. The result explains itself: each step has a reason, each gate says what it
 //! waits for, each refusal names what was seen, the rule, and the fix.
 
+pub(crate) mod advice;
 mod anew;
 mod architecture;
 mod backup;
@@ -29,6 +30,7 @@ pub mod leftovers;
 mod member_list;
 pub mod model;
 mod no_way_down;
+pub(crate) mod obsolete;
 mod options;
 pub mod pace;
 mod packages;
@@ -39,6 +41,7 @@ pub(crate) mod repair;
 pub mod replacing;
 mod requirements;
 mod restart;
+mod restartable;
 pub mod restore;
 pub mod rollback;
 mod room;
@@ -124,17 +127,26 @@ pub use hold::Held;
 pub(crate) use options::host_of;
 pub use releases::{declared_releases, wanted_releases};
 pub(crate) use releases::{pin_test_restore_releases, test_restore_releases};
-pub(crate) use requirements::SERVE_V2_AGAIN;
+pub(crate) use restartable::restart_refusals;
 pub(crate) use room::HEADROOM as DISK_HEADROOM;
 pub use settings::{differ as options_differ, kept_name as kept_settings_name};
 
 /// Makes the plan, or says every reason why there is none. Where the declared version is several steps away, the first is
 /// planned, and the others are foreseen.
 pub fn plan(input: &Input<'_>) -> Result<Plan, Vec<Refusal>> {
-    repair::before(input, |input| match climb::legs(input.cluster, input.inventory, input.knowledge).as_slice() {
-        legs @ [_, _, ..] => climb::plan(input, climb::until(legs, input)),
-        _ => leg(input),
-    })
+    let (cluster, obsolete) = obsolete::set_aside(input.cluster, input.inventory, input.knowledge);
+    let mut plan = repair::before(&Input { cluster: &cluster, ..*input }, |input| {
+        match climb::legs(input.cluster, input.inventory, input.knowledge).as_slice() {
+            legs @ [_, _, ..] => climb::plan(input, climb::until(legs, input)),
+            _ => leg(input),
+        }
+    })?;
+    if !obsolete.is_empty() {
+        // A saved plan is compared with the spec as it is written.
+        plan.declared = input.cluster.sealed();
+        plan.warnings.extend(obsolete);
+    }
+    Ok(plan)
 }
 
 /// One step of the way, to the cluster's version: a rung, or another patch of the same minor.

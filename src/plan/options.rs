@@ -21,56 +21,29 @@ pub fn check(cluster: &Cluster, way: &Way, members: &[Surveyed<'_>], knowledge: 
     let before = findings.refusals.len();
     let mut options = 0;
     for member in members.iter().filter(|member| way.left.contains(&member.view.name)) {
-        let Some(facts) = member.facts() else { continue };
         let rewrite = || settings::proposed(cluster, way, member, knowledge);
-        let rewritten = if cluster.rollout.settings == SettingsPolicy::Rewrite { rewrite() } else { None };
-        // What the restart will use.
-        let at_start = match &rewritten {
-            Some(rewrite) => Cow::Borrowed(&rewrite.after),
-            None => settings::at_start(facts),
+        let check = |rewritten: Option<&Rewrite>, findings: &mut Findings| {
+            check_member((cluster, way, knowledge), member, rewritten, findings)
         };
-        config_keys::check(cluster, (member, &at_start), (present(member, way), &way.to), knowledge, findings);
-        let refused = findings.refusals.len();
-        for option in &at_start.options {
-            options += 1;
-            let stays = rewritten.as_ref().and_then(|rewrite| why_it_stays(option, rewrite));
-            if option.effective || !is_in_file(option) {
-                flag(option, way, member, &at_start, stays, knowledge, findings);
-            }
+        if cluster.rollout.settings == SettingsPolicy::Rewrite {
+            options += check(rewrite().as_ref(), findings);
+            continue;
         }
-        if let Some(change) = rewritten.as_ref().and_then(|rewrite| rewrite.change.as_ref()) {
-            let files: Vec<&str> = change.files.iter().map(|file| file.path.as_str()).collect();
-            let text =
-                format!("{} of {} is changed in its step, which shows how", files.join(" and "), member.view.name);
-            findings.pass("settings-rewritten", text);
-        }
-        let mut can_help = findings.refusals.len() > refused;
-        for rule in knowledge.config_rules(&way.to) {
-            let broken = violations((cluster, way, knowledge), rule, member, &at_start);
-            let before = if broken.is_empty() || rewritten.is_none() {
-                Vec::new()
-            } else {
-                violations((cluster, way, knowledge), rule, member, &settings::at_start(facts))
-            };
-            for broken in broken {
-                // Nobody runs with it yet: it is the spec that asks for it.
-                let is_declared = rewritten.is_some() && !before.contains(&broken);
-                report(rule, &broken, is_declared, (way, member, &at_start), findings);
-                can_help |= matches!(
-                    &rule.rule,
-                    ConfigRuleKind::ValueRefused { instead: Some(_), .. }
-                        | ConfigRuleKind::SetInOnePlace {}
-                        | ConfigRuleKind::ConfigKeyType { .. }
-                        | ConfigRuleKind::OffInConfigFile { .. }
-                );
-            }
-        }
-        // What would do is only worked out where something is refused.
-        can_help &= cluster.rollout.settings == SettingsPolicy::Keep;
-        if let Some(change) = can_help.then(rewrite).flatten().and_then(|rewrite| rewrite.change) {
+        let first = findings.refusals.len();
+        options += check(None, findings);
+        // Suggest a rewrite only for a refusal that it resolves. Without a new version no step would perform it.
+        let is_refused = findings.refusals.len() > first && way.from != way.to;
+        let Some(rewritten) = is_refused.then(rewrite).flatten() else { continue };
+        let mut remaining = Findings::default();
+        check(Some(&rewritten), &mut remaining);
+        let is_resolved = |place: &usize| {
+            let refusal = &findings.refusals[*place];
+            !remaining.refusals.iter().any(|other| other.rule == refusal.rule && other.seen == refusal.seen)
+        };
+        if let Some((place, change)) = (first..findings.refusals.len()).rfind(is_resolved).zip(rewritten.change) {
             let instead = "; or say settings = \"rewrite\" in the `rollout` block: quorate then changes the file as shown, as \
                            part of the member's step, and back with it";
-            findings.propose(instead, change.diff());
+            findings.propose(place, instead, change.diff());
         }
     }
     if findings.refusals.len() == before && options > 0 {
@@ -79,6 +52,44 @@ pub fn check(cluster: &Cluster, way: &Way, members: &[Surveyed<'_>], knowledge: 
             findings.later("options-accepted", format!("the flag parser of {} is asked before the first stop", way.to));
         }
     }
+}
+
+/// Checks the options that the member would start with, after `rewritten` if given. Returns their number.
+fn check_member(
+    (cluster, way, knowledge): (&Cluster, &Way, &Knowledge),
+    member: &Surveyed<'_>,
+    rewritten: Option<&Rewrite>,
+    findings: &mut Findings,
+) -> usize {
+    let Some(facts) = member.facts() else { return 0 };
+    let at_start = match rewritten {
+        Some(rewrite) => Cow::Borrowed(&rewrite.after),
+        None => settings::at_start(facts),
+    };
+    config_keys::check(cluster, (member, &at_start), (present(member, way), &way.to), knowledge, findings);
+    for option in at_start.options.iter().filter(|option| option.effective || !is_in_file(option)) {
+        let stays = rewritten.and_then(|rewrite| why_it_stays(option, rewrite));
+        flag(option, way, member, &at_start, stays, knowledge, findings);
+    }
+    if let Some(change) = rewritten.and_then(|rewrite| rewrite.change.as_ref()) {
+        let files: Vec<&str> = change.files.iter().map(|file| file.path.as_str()).collect();
+        let text = format!("{} of {} is changed in its step, which shows how", files.join(" and "), member.view.name);
+        findings.pass("settings-rewritten", text);
+    }
+    for rule in knowledge.config_rules(&way.to) {
+        let broken = violations((cluster, way, knowledge), rule, member, &at_start);
+        let before = if broken.is_empty() || rewritten.is_none() {
+            Vec::new()
+        } else {
+            violations((cluster, way, knowledge), rule, member, &settings::at_start(facts))
+        };
+        for broken in broken {
+            // No member runs with it yet, so the spec introduces it.
+            let is_declared = rewritten.is_some() && !before.contains(&broken);
+            report(rule, &broken, is_declared, (way, member, &at_start), findings);
+        }
+    }
+    at_start.options.len()
 }
 
 /// Whether the binary that a member had before starts with its config file as it is now. The flag parser, which is asked before
@@ -247,7 +258,11 @@ fn present<'a>(member: &Surveyed<'a>, way: &'a Way) -> &'a Version {
 }
 
 /// What a newer version has in the place of an option that is gone.
-fn newer_form(option: &OptionFact, instead: Option<&Replacement>, facts: &MemberFacts) -> Vec<(String, String)> {
+pub(super) fn newer_form(
+    option: &OptionFact,
+    instead: Option<&Replacement>,
+    facts: &MemberFacts,
+) -> Vec<(String, String)> {
     match instead {
         Some(Replacement::Renamed { to }) => vec![(to.clone(), option.value.clone())],
         Some(Replacement::FeatureGate { gate }) => {

@@ -3,11 +3,12 @@
 use crate::knowledge::{
     Affected, Change, Check, Cure, Downgrade, Hazard, HazardKind, Knowledge, Requirement, Rung, Severity, When,
 };
+use crate::observe::inventory::MemberFacts;
 use crate::plan::findings::{Findings, Words};
 use crate::plan::survey::{Survey, Surveyed};
 use crate::plan::target::Way;
 use crate::plan::v2_content;
-use crate::plan::{first_write, raft_snapshots, settings};
+use crate::plan::{advice, first_write, raft_snapshots, settings};
 use crate::spec::model::{Cluster, SettingsPolicy, Users};
 
 /// Holds every requirement, hazard and silent change of a rung against the cluster.
@@ -18,16 +19,22 @@ pub fn check(
     (cluster, knowledge): (&Cluster, &Knowledge),
     findings: &mut Findings,
 ) {
+    let can_switch_api = || v2_content::can_switch_api(cluster, survey, way, knowledge);
+    let check_v2 = |requirement: &Requirement, findings: &mut Findings| {
+        let alternative = || can_switch_api().then(|| advice::to_retire_v2_api(cluster, survey));
+        with_alternative(findings, |findings| one(requirement, way, survey, findings), alternative);
+    };
     for requirement in rung.requirements_for(&way.to) {
         match &requirement.check {
             Check::V2UsersSetOption { option } => {
-                let sets = |member: &Surveyed<'_>| {
-                    let after = settings::after(cluster, way, member, knowledge);
-                    after.is_none_or(|facts| facts.option(option).is_some_and(|set| set.value != "false"))
-                };
-                let declared = cluster.settings.get(option).filter(|value| *value == "false");
-                let is_declared = declared.is_some() && cluster.rollout.settings == SettingsPolicy::Rewrite;
-                v2_users_set(requirement, option, survey, (&sets, is_declared), findings);
+                v2_users_set(requirement, option, (cluster, way, knowledge), survey, findings);
+            }
+            Check::OptionOff { option } if v2_content::option_that_serves(knowledge) == Some(option) => {
+                check_v2(requirement, findings);
+            }
+            Check::NoV2Content {} => {
+                check_v2(requirement, findings);
+                v2_keys_out_of_sight(requirement, (cluster, way, knowledge), survey, findings);
             }
             Check::AuthFrozen {} if cluster.rollout.users == Users::Frozen => {
                 if is_authentication_on(survey) {
@@ -44,6 +51,21 @@ pub fn check(
     }
     for change in rung.changes_for(&way.to) {
         silent_change(change, survey, findings);
+    }
+}
+
+/// Appends a sentence to the advice of the refusals that `check` adds. The advice in `modules/etcd` covers only the
+/// manual fix, because what quorate can offer depends on the spec.
+fn with_alternative(
+    findings: &mut Findings,
+    check: impl FnOnce(&mut Findings),
+    alternative: impl FnOnce() -> Option<String>,
+) {
+    let first = findings.refusals.len();
+    check(findings);
+    let Some(alternative) = (findings.refusals.len() > first).then(alternative).flatten() else { return };
+    for refusal in &mut findings.refusals[first..] {
+        refusal.fix = format!("{} {alternative}", refusal.fix);
     }
 }
 
@@ -108,7 +130,6 @@ fn one(requirement: &Requirement, way: &Way, survey: &Survey<'_>, findings: &mut
                 let keys = keys.unwrap_or_default();
                 broken(requirement, None, format!("the cluster holds {keys} keys of the v2 API{which}{others}"), findings);
             }
-            v2_keys_out_of_sight(requirement, survey, findings);
         }
         // What the health checks, the way, the options and the steps themselves see to on every rung.
         Check::OneMinorBelow {}
@@ -129,21 +150,25 @@ fn is_authentication_on(survey: &Survey<'_>) -> bool {
     survey.serving().any(|(_, etcd)| etcd.auth_enabled == Some(true))
 }
 
-/// How members come to serve the v2 API again, without anything that is done by hand.
-pub const SERVE_V2_AGAIN: &str = "declare the version that the members run, `settings = { enable-v2 = \"true\" }`, and settings = \"rewrite\" in \
-                                  the `rollout` block, and apply: they are restarted with it one by one";
-
 /// Where a member does not serve the v2 API, its files tell of keys that are there still. Where only its newest raft snapshot could
 /// be looked at, they may have been deleted since.
-fn v2_keys_out_of_sight(requirement: &Requirement, survey: &Survey<'_>, findings: &mut Findings) {
+fn v2_keys_out_of_sight(
+    requirement: &Requirement,
+    (cluster, way, knowledge): (&Cluster, &Way, &Knowledge),
+    survey: &Survey<'_>,
+    findings: &mut Findings,
+) {
+    let serve_again = advice::to_serve_v2_again(cluster);
     if let Some(left) = v2_content::out_of_sight(survey) {
+        let fix = if v2_content::can_switch_api(cluster, survey, way, knowledge) {
+            format!("to read them first, {serve_again}. {}", advice::to_retire_v2_api(cluster, survey))
+        } else {
+            "enable the v2 API by hand, restart the members one by one, and move or delete the keys".to_owned()
+        };
         let words = Words {
             seen: format!("the members hold {}, and do not serve it", v2_content::counted(left)),
             must: requirement.fact.what.clone(),
-            fix: format!(
-                "to see them again, and save what you need: {SERVE_V2_AGAIN}. To give them up: v2_content = \"delete\" and settings = \
-                 \"rewrite\" in the `rollout` block; they are deleted after a backup that holds them"
-            ),
+            fix,
         };
         let source = requirement.fact.sources.first().map(ToString::to_string);
         findings.refuse(&requirement.fact.name, None, words, source.as_deref());
@@ -159,7 +184,7 @@ fn v2_keys_out_of_sight(requirement: &Requirement, survey: &Survey<'_>, findings
         let fact = &requirement.fact;
         let text = format!(
             "keys of the v2 API, which is not served, are in the newest raft snapshot of {}: where they are there still, the \
-             run ends before the first stop. {} To have them back in sight: {SERVE_V2_AGAIN}; then `v2_content` says what becomes of \
+             run ends before the first stop. {} To have them back in sight: {serve_again}; then `v2_content` says what becomes of \
              them",
             names.join(", "),
             fact.what,
@@ -171,20 +196,32 @@ fn v2_keys_out_of_sight(requirement: &Requirement, survey: &Survey<'_>, findings
 fn v2_users_set(
     requirement: &Requirement,
     option: &str,
+    (cluster, way, knowledge): (&Cluster, &Way, &Knowledge),
     survey: &Survey<'_>,
-    (sets, is_declared_off): (&dyn Fn(&Surveyed<'_>) -> bool, bool),
     findings: &mut Findings,
 ) {
     let Some(keys) = v2_keys(survey) else { return };
-    if is_declared_off {
+    let is_declared_off = cluster.settings.get(option).is_some_and(|value| value == "false");
+    if is_declared_off && cluster.rollout.settings == SettingsPolicy::Rewrite {
         let seen = format!("{keys} keys of the v2 API, and `settings` declares {option} = \"false\"");
         let fix = format!("take {option} out of `settings`: quorate then sets it with the new binary");
         findings.refuse(&requirement.fact.name, None, Words { seen, must: requirement.fact.what.clone(), fix }, None);
         return;
     }
-    for member in survey.members.iter().filter(|member| !sets(member)) {
+    let is_on = |facts: &MemberFacts| facts.option(option).is_some_and(|set| set.value != "false");
+    for member in &survey.members {
+        if settings::after(cluster, way, member, knowledge).is_none_or(|facts| is_on(&facts)) {
+            continue;
+        }
         let seen = format!("{keys} keys of the v2 API, and {option} is not set on {}", member.view.name);
-        broken(requirement, Some(member), seen, findings);
+        let alternative = || {
+            settings::proposed(cluster, way, member, knowledge).filter(|rewrite| is_on(&rewrite.after))?;
+            Some(
+                "Or set settings = \"rewrite\" in the `rollout` block: quorate then sets it with the new binary."
+                    .to_owned(),
+            )
+        };
+        with_alternative(findings, |findings| broken(requirement, Some(member), seen, findings), alternative);
     }
 }
 

@@ -8,9 +8,9 @@ use crate::plan::hosts::{rollback_point_size, takes_rollback_points};
 use crate::plan::model::{BackupAction, BinaryChange};
 use crate::plan::survey::{Survey, Surveyed};
 use crate::plan::target::Way;
-use crate::plan::{Input, backup, target};
+use crate::plan::{Input, advice, backup, target};
 use crate::runtime::FIRST_LOG;
-use crate::spec::model::{Become, Connection, Toggle, Verify};
+use crate::spec::model::{Runtime, Toggle, Verify};
 use crate::units::{Bytes, MemberName};
 
 /// What is left free on a file system beyond what is put there.
@@ -44,7 +44,7 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, way: &Way, release_size: By
     for member in left() {
         store_writable(input, member, findings);
         if !target::runs(member, &way.to) {
-            binary_replaceable(input, member, findings);
+            binary_replaceable(member, findings);
         }
         store(input, member, release_size, (&mut hosts, &mut claims));
         beside_the_binary(member, release_size, &mut claims);
@@ -144,26 +144,28 @@ pub fn check_restore(
 
 /// On some systems /usr is read-only.
 fn store_writable(input: &Input<'_>, member: &Surveyed<'_>, findings: &mut Findings) {
-    if !member.host().is_some_and(|host| host.store_read_only) {
-        return;
-    }
+    let Some(host) = member.host().filter(|host| host.store_read_only) else { return };
+    let store = input.cluster.runtime.store();
+    let fix = match &input.cluster.runtime {
+        Runtime::Process(_) => format!("make {store} writable for the account that quorate uses"),
+        Runtime::Systemd(_) if host.unprivileged => advice::BECOME_ROOT.to_owned(),
+        Runtime::Systemd(_) => format!(
+            "set `store_dir` in the runtime block (and `bin_dir`, for members that quorate creates) to a writable \
+             directory that allows running programs, such as {}",
+            if store.starts_with("/opt/") { "/var/lib/quorate" } else { "/opt/quorate" }
+        ),
+    };
     let words = Words {
-        seen: format!("nothing can be written to {}", input.cluster.runtime.store()),
+        seen: format!("nothing can be written to {store}"),
         must: "releases are staged, and old binaries kept, in a folder of their own on each host".to_owned(),
-        fix: "name a folder that can be written, and programs run from, by `store_dir` in the runtime block, as /opt/quorate (and by \
-              `bin_dir` for members that quorate creates); or let quorate work as root (`become = \"sudo\"`)"
-            .to_owned(),
+        fix,
     };
     findings.refuse("store-writable", Some(member.view), words, None);
 }
 
-fn binary_replaceable(input: &Input<'_>, member: &Surveyed<'_>, findings: &mut Findings) {
+fn binary_replaceable(member: &Surveyed<'_>, findings: &mut Findings) {
     let Some(binary) = member.facts().map(|facts| &facts.binary).filter(|binary| binary.read_only) else { return };
-    let declared = input.cluster.members.iter().find(|declared| declared.name == member.view.name);
-    let may_lack_rights = declared.is_some_and(|declared| match &declared.connection {
-        Connection::Local { become_ } => *become_ == Become::No,
-        Connection::Ssh(ssh) => ssh.become_ == Become::No && ssh.user.as_deref() != Some("root"),
-    });
+    let may_lack_rights = member.host().is_some_and(|host| host.unprivileged);
     let as_root = "let quorate work as root (`become = \"sudo\"` in the `connection` block); where that folder is read-only for root as well, ";
     let words = Words {
         seen: format!("nothing can be put beside {}", binary.path),

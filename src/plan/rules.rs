@@ -585,6 +585,12 @@ pub const RULES: &[Rule] = &[
         "Run `quorate apply` with settings = \"rewrite\" in the rollout block; or change the option by hand, or the spec.",
     ),
     check(
+        "settings-obsolete",
+        "`settings` declares no option that the declared version has removed or replaced.",
+        "With settings = \"rewrite\", the upgrade rewrites such an option on the members and ignores the declaration.",
+        "Remove it from the spec, or declare its replacement after the upgrade.",
+    ),
+    check(
         "start-permitted",
         "The account that a member runs as can run its binary and read its config file.",
         "Both are needed only when it starts: one that runs now would not come back, on either binary.",

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 
 use crate::knowledge::{Check, Knowledge};
 use crate::observe::inventory::{EtcdFacts, HostFacts, MemberFacts, MemberView, Seen, V2Left};
-use crate::plan::findings::Findings;
-use crate::plan::model::{Action, Step};
+use crate::plan::findings::{Findings, Words};
+use crate::plan::model::{Action, Refusal, Step};
 use crate::plan::settings;
 use crate::plan::survey::{Survey, Surveyed};
 use crate::plan::target::Way;
@@ -24,7 +24,7 @@ pub fn option_of_api<'k>(knowledge: &'k Knowledge, minor: Minor, to: &Version) -
 }
 
 /// Who has such keys was told to set it when the API went off by default.
-fn option_that_serves(knowledge: &Knowledge) -> Option<&str> {
+pub(super) fn option_that_serves(knowledge: &Knowledge) -> Option<&str> {
     let all = knowledge.rungs().iter().flat_map(|rung| &rung.requirements);
     all.map(|demand| &demand.check).find_map(|check| match check {
         Check::V2UsersSetOption { option } => Some(option.as_str()),
@@ -34,12 +34,20 @@ fn option_that_serves(knowledge: &Knowledge) -> Option<&str> {
 
 /// Whether the spec lets quorate change the option, and delete the keys, if there are any.
 pub fn is_given_up(cluster: &Cluster, survey: &Survey<'_>) -> bool {
-    let is_known_empty = || {
-        let counted = || survey.serving().filter_map(|(_, etcd)| etcd.v2_keys);
-        counted().next().is_some() && keys(survey) == 0 && others(survey).is_empty()
-    };
-    let may_go = cluster.rollout.v2_content == V2Content::Delete || is_known_empty();
+    let may_go = cluster.rollout.v2_content == V2Content::Delete || is_known_empty(survey);
     may_go && cluster.rollout.settings == SettingsPolicy::Rewrite
+}
+
+/// Whether a member serves the v2 API and shows that it holds nothing.
+pub fn is_known_empty(survey: &Survey<'_>) -> bool {
+    survey.serving().any(|(_, etcd)| etcd.v2_keys.is_some()) && keys(survey) == 0 && others(survey).is_empty()
+}
+
+/// Whether quorate could turn the v2 API on or off on every member, if the spec allowed it.
+pub fn can_switch_api(cluster: &Cluster, survey: &Survey<'_>, way: &Way, knowledge: &Knowledge) -> bool {
+    let restart = if out_of_sight(survey).is_some() { Restart::WithApi } else { Restart::WithoutApi };
+    let cluster = restart.spec(Cluster { version: way.from.clone(), ..cluster.clone() }, knowledge);
+    restart.check(&cluster, survey, knowledge).is_ok()
 }
 
 /// How often all members have to be restarted before the rung, where the spec lets quorate do it: without that API where they
@@ -87,6 +95,28 @@ impl Restart {
             cluster.settings.insert(option.to_owned(), (self == Self::WithApi).to_string());
         }
         cluster
+    }
+
+    /// Refuses members whose option cannot be rewritten. `cluster` comes from [`Self::spec`]: the generic refusal would
+    /// tell the user to remove a setting that their own spec does not contain.
+    pub fn check(self, cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge) -> Result<(), Vec<Refusal>> {
+        let Some(option) = option_that_serves(knowledge) else { return Ok(()) };
+        let (rule, must, value) = match self {
+            Self::WithApi => ("no-v2-content", "the members serve the v2 API, so that its keys can be deleted", true),
+            Self::WithoutApi => ("v2-api-off", "no member serves the v2 API when the upgrade begins", false),
+        };
+        let mut findings = Findings::default();
+        for member in &survey.members {
+            let Some(why) = settings::beyond_reach(cluster, member, knowledge).remove(option) else { continue };
+            let name = &member.view.name;
+            let words = Words {
+                seen: format!("quorate cannot change {option} on {name}: {why}"),
+                must: must.to_owned(),
+                fix: format!("set {option}={value} on {name} by hand and restart it, then plan again"),
+            };
+            findings.refuse(rule, Some(member.view), words, None);
+        }
+        if findings.refusals.is_empty() { Ok(()) } else { Err(findings.refusals) }
     }
 
     /// What is seen of a member after it.

@@ -78,7 +78,9 @@ impl Refusal {
             Self::Digest => "somebody else replaced this file: find out who, then plan again",
             Self::NoSpace => "free space there, then run it again",
             Self::ReadOnly => "see why the file system is read-only (dmesg), and mount it writable",
-            Self::Permission => "give the connection the right to do this (become = \"sudo\"), or change the owner",
+            Self::Permission => {
+                "check the owner, mode and attributes (lsattr) of that path; unless quorate already runs as root there, set become = \"sudo\""
+            }
             Self::NotExecutable => "see the mode of the file and whether its file system is mounted noexec",
             Self::Masked => "systemctl unmask it",
             Self::LinkInside => "replace the link by what it leads to, or use --wal-dir: a copy would not hold it",

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use crate::drift::AsLeft;
-use crate::import::{Asked, ImportError, RunBy, Target, draft, follow, spec_text};
+use crate::import::{Asked, ImportError, RunBy, Target, draft, follow, missing_rights, spec_text};
 use crate::session::{Session, SessionError};
 use crate::spec::Inputs;
 use crate::spec::model::Toggle;
@@ -25,7 +25,7 @@ pub struct Imported {
     pub version: Version,
     /// The members' names.
     pub members: Vec<String>,
-    /// What a plan would say other than that there is nothing to do, a sentence each.
+    /// What a plan reports other than "no changes", and rights that the account lacks.
     pub problems: Vec<String>,
     /// For the state of the spec: drift is what changes from now on.
     pub as_left: Option<AsLeft>,
@@ -49,7 +49,9 @@ pub async fn import(asked: &Asked, inputs: &Inputs) -> Result<Imported, SessionE
             continue;
         }
         let text = spec_text(&asked, &inventory, &session.modules.knowledge)?;
-        return tried((scratch.path(), inputs), &state, text).await;
+        let mut imported = tried((scratch.path(), inputs), &state, text).await?;
+        imported.problems.extend(missing_rights(&inventory));
+        return Ok(imported);
     }
     Err(ImportError(vec![format!("after {MOST_LOOKS} looks the list of members is still another one")]).into())
 }
@@ -62,12 +64,13 @@ async fn tried((scratch, inputs): (&Path, &Inputs), state: &str, text: String) -
         Ok(planned) => {
             let has_changes = !planned.plan.is_empty();
             planned.live.close().await;
-            let what =
-                "it has something to do: where members run different versions, to finish the upgrade that was begun";
+            let what = "the plan has changes: if the members run different versions, it finishes their upgrade";
             if has_changes { vec![what.to_owned()] } else { Vec::new() }
         }
         Err(SessionError::Refused(refusals)) => {
-            let each = refusals.into_iter().map(|refusal| format!("{}: {}", refusal.rule, refusal.seen));
+            let each = refusals
+                .into_iter()
+                .map(|refusal| format!("{}: {}. To fix it: {}", refusal.rule, refusal.seen, refusal.fix));
             each.collect()
         }
         Err(error) => return Err(error),

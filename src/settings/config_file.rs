@@ -1,7 +1,7 @@
 //! Options in etcd's own config file: only keys and values of options that change are touched, so comments, order and
 //! quoting stay. What is written is read again: where it does not say exactly what it should, it is not given out.
 
-use crate::knowledge::Knowledge;
+use crate::knowledge::{ConfigRuleKind, Knowledge};
 use crate::observe::config_file::{Entry, Place, options, parse, parse_placed};
 use crate::settings::config_value::{self, is_of_wrong_type, section_and_leaf};
 use crate::settings::decide::{Fate, Setting, is_same};
@@ -25,7 +25,7 @@ pub fn settings(entries: &[Entry], version: &Version, knowledge: &Knowledge) -> 
 }
 
 /// What the form of the file adds to the fates of its options: a value is written as the version reads it, and a key without a value
-/// makes room for one that gets its name.
+/// is removed if another option gets its name, or if the version rejects it.
 pub fn fit_to_file(entries: &[Entry], fates: &mut [Fate], to: &Version, knowledge: &Knowledge) {
     for (at, (entry, setting)) in entries.iter().zip(settings(entries, to, knowledge)).enumerate() {
         let takes_its_name =
@@ -35,10 +35,17 @@ pub fn fit_to_file(entries: &[Entry], fates: &mut [Fate], to: &Version, knowledg
         }
         if is_of_wrong_type(entry, to, knowledge) {
             fates[at] = Fate::Becomes(vec![(setting.name, setting.value)]);
-        } else if entry.is_null() && fates.iter().any(takes_its_name) {
+        } else if entry.is_null() && (fates.iter().any(takes_its_name) || needs_value(&entry.key, to, knowledge)) {
             fates[at] = Fate::Becomes(Vec::new());
         }
     }
+}
+
+fn needs_value(key: &str, version: &Version, knowledge: &Knowledge) -> bool {
+    knowledge.config_rules(version).any(|rule| match &rule.rule {
+        ConfigRuleKind::ConfigKeysHaveValues { keys } => keys.iter().any(|known| known == key),
+        _ => false,
+    })
 }
 
 /// The file with one more option: behind its key where that stands there without a value, else in its section, or at the end.

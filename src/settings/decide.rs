@@ -79,7 +79,7 @@ fn one((place, setting): (usize, &Setting), all: &[Setting], question: &Question
         let declared = (question.declared)(&setting.name).filter(|_| setting.effective);
         let becomes = match declared {
             Some(declared) => Some(as_declared(&setting.name, &setting.value, declared)),
-            None if setting.effective => in_place_of_refused(setting, question),
+            None if setting.effective => substitute_value(&setting.name, &setting.value, to, knowledge),
             None => None,
         };
         return becomes
@@ -129,11 +129,11 @@ fn one((place, setting): (usize, &Setting), all: &[Setting], question: &Question
     }
 }
 
-/// For a value that the version ends on, the one that does the same.
-fn in_place_of_refused(setting: &Setting, question: &Question<'_>) -> Option<String> {
-    question.knowledge.config_rules(question.to).find_map(|rule| match &rule.rule {
+/// The equivalent of a value that `version` rejects, if there is one.
+pub(crate) fn substitute_value(name: &str, value: &str, version: &Version, knowledge: &Knowledge) -> Option<String> {
+    knowledge.config_rules(version).find_map(|rule| match &rule.rule {
         ConfigRuleKind::ValueRefused { option, values, instead }
-            if *option == setting.name && values.contains(&setting.value) =>
+            if option == name && values.iter().any(|refused| refused == value) =>
         {
             instead.clone()
         }

@@ -287,6 +287,7 @@ fn host(world: &World, no: MemberNo, runtime: &Runtime) -> HostFacts {
         beside: Vec::new(),
         member: Some(facts(world, no)),
         store_read_only: false,
+        unprivileged: false,
         store_free: Some(free(world, no)),
         store_device: Some(DISK),
         scratch_free: Some(free(world, no)),

@@ -42,6 +42,8 @@ pub struct UnfitSetting {
     pub option: String,
     /// The version has such an option, and refuses this value.
     pub is_value: bool,
+    /// An earlier version accepted it, and an upgrade can rewrite it.
+    pub is_obsolete: bool,
     /// Why, and what to write instead, as sentences.
     pub detail: String,
 }

@@ -39,7 +39,7 @@ pub fn import_text(file: &Path, cluster: &str, imported: &Imported, plan: &str, 
     if imported.problems.is_empty() {
         page.text(0, Tone::Good, &format!("`{plan}` says that there is nothing to do."));
     } else {
-        page.text(0, Tone::Warn, &format!("`{plan}` does not say yet that there is nothing to do:"));
+        page.text(0, Tone::Warn, &format!("Check the following, then run `{plan}`:"));
         for problem in &imported.problems {
             page.row(2, &[cell(Tone::Warn, "-", 2)], Tone::Plain, problem);
         }

@@ -32,6 +32,7 @@ imported() {
   drifts "$name"
   started_again "$name"
   [[ $name != tls_sudo ]] || without_sudo "$name"
+  [[ $name != one_host ]] || imported_without_root
   [[ $name != own_units ]] || upgraded "$name"
   "$TESTS/lab/remove-etcd"
 }
@@ -71,6 +72,16 @@ without_sudo() {
   assert_eq "$(json "$WORK/OUT" '[.drift.findings[].check] | map(select(. == "binary-on-disk")) | length')" 0 "binaries said to be missing"
   assert_contains "$(json "$WORK/OUT" '.drift.checks[] | select(.check == "binary-on-disk" and .member == "h1") | tostring')" "may not look into"
   on_host h1 "chmod 755 $(dirname "$BINARY")"
+  # The key is needed to reach etcd, and only its owner may read it.
+  run_expect 1 "${IN_NET[@]}" "$QUORATE" import "-ssh-config=$LAB_DIR/ssh_config" -user=deploy -out=- 10.77.0.11
+  assert_contains "$ERR" "import again with -sudo"
+}
+
+# An account that is not root cannot write to /usr/local/lib, which does not make it read-only.
+imported_without_root() {
+  run_expect 2 "${IN_NET[@]}" "$QUORATE" import "-ssh-config=$LAB_DIR/ssh_config" -user=deploy -out=- 10.77.0.11
+  assert_contains "$OUT" "This account is not root"
+  assert_not_contains "$OUT" store_dir
 }
 
 # Every member is stopped, changed and started under the unit that is its own, and its host is locked by that name: who holds

@@ -113,6 +113,8 @@ with_a_user() {
   keep refused
 
   say "imported by a user who is"
+  run_expect 1 "$QUORATE" import "-process=$SPEC/members" "-out=$WORK/imported/cluster.hcl"
+  assert_contains "$ERR" "import again with -etcd-user=root"
   run_expect 1 "$QUORATE" import "-process=$SPEC/members" -etcd-user=root "-out=$WORK/imported/cluster.hcl"
   assert_contains "$ERR" "as QUORATE_VAR_etcd_password"
   export QUORATE_VAR_etcd_password=$PASSWORD

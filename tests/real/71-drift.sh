@@ -65,6 +65,11 @@ settings() {
   echo --snapshot-count=5000 >>"$SPEC/members/m1/args"
   found next-start=m1
   assert_contains "$(of next-start found)" "brings snapshot-count=5000"
+  sed -i '$s/.*/--force-new-cluster/' "$SPEC/members/m1/args"
+  found next-start=m1 no-forced-cluster=m1
+  sed -i '$s/.*/--log-level=debug/' "$SPEC/members/m1/args"
+  found member-restartable=m1 next-start=m1
+  assert_eq "$(of member-restartable subject)" option-removed "the planner's rule"
   sed -i '$d' "$SPEC/members/m1/args"
   drift 0
 }

@@ -89,10 +89,32 @@ refuses() {
   start_by_hand m2
 }
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32
+# Members have options that 3.6 has dropped. Raising the version and allowing rewrites is enough.
+upgraded() {
+  local member spec=$WORK/upgraded/cluster.hcl
+  "$TESTS/cluster/stop" "$SPEC"
+  use_process_spec to_3_6 'settings = { snapshot-count = "200" }'
+  apply 3.5.33
+  for member in m1 m2 m3; do
+    end_by_hand "$member"
+    printf '%s\n' --enable-v2=true --proxy-failure-wait=1000 --discovery-fallback=proxy >>"$SPEC/members/$member/args"
+    start_by_hand "$member"
+    wait_for 30 "$member answers" answers "$member"
+  done
+  etcdctl3 put kept yes >/dev/null
+  run_expect 0 import "-process=$SPEC/members" "-out=$spec" "-release=file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz"
+  sed -i 's/^  version = .*/  version = "3.6.14"\n  rollout {\n    settings = "rewrite"\n    soak = "0s"\n  }/' "$spec"
+  run_expect 0 "$QUORATE" "-chdir=$WORK/upgraded" validate
+  run_expect 0 "$QUORATE" "-chdir=$WORK/upgraded" apply -auto-approve
+  at_version 3.6.14
+  run_expect 0 "$QUORATE" "-chdir=$WORK/upgraded" plan -detailed-exitcode
+  run_expect 0 "$QUORATE" "-chdir=$WORK/upgraded" drift
+}
+
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32 3.5.33 3.6.14
 use_process_spec import
 apply 3.2.32
-for part in imported by_ssh refuses; do
+for part in imported by_ssh refuses upgraded; do
   say "$part"
   "$part"
 done

@@ -8,7 +8,7 @@ rung "3.3" "3.4" {
     severity = "refuse"
     what     = "Where v2 keys or v2 clients are in use, enable-v2=true is set on every member before the rung."
     why      = "3.4 turns the v2 API off by default: /v2/keys, /v2/members and /v2/stats answer 404 then."
-    fix      = "Set enable-v2=true (3.2 and 3.3 know it), or say settings = \"rewrite\" in the `rollout` block, which sets it with the 3.4 binary; or move the clients to v3 first."
+    fix      = "Set enable-v2=true (3.2 and 3.3 know it), or move the clients to v3 first."
     sources  = ["guide upgrades/upgrade_3_4.md", "observed 3.4.23"]
   }
 

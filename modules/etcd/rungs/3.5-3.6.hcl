@@ -25,7 +25,7 @@ rung "3.5" "3.6" {
     check   = "no-v2-content"
     what    = "No key of the v2 API is left, in the store or in the WAL."
     why     = "3.6 exits when it finds v2 content of the user's own: it has no v2 API that could show it."
-    fix     = "Move or delete the keys, then let every member take a raft snapshot; or say v2_content = delete and settings = rewrite in the rollout block: they are deleted after a backup that holds them, and the members restarted without the v2 API. etcdutl check v2store of 3.5.32 or later tells whether anything is left."
+    fix     = "Move or delete the keys, then let every member take a raft snapshot. etcdutl check v2store of 3.5.32 or later tells whether anything is left."
     sources = ["guide v3.6/upgrades/upgrade_3_6.md", "issue #20809", "issue #20870", "issue #21849"]
   }
 
@@ -34,7 +34,7 @@ rung "3.5" "3.6" {
     option  = "enable-v2"
     what    = "No member serves the v2 API, wherever that is set."
     why     = "While one does, each question about its health, and each v2 client, writes an entry that ends every 3.6 member."
-    fix     = "Take enable-v2 away and restart the members on 3.5, one by one (or declare the release that they run, with enable-v2 = \"false\" in `settings` and settings = \"rewrite\" in the `rollout` block, and apply); entries that are in their logs by then are cleared before 3.6."
+    fix     = "Once no v2 keys are left, remove enable-v2 and restart the members on 3.5, one by one."
     sources = ["code v3.5.33:server/etcdserver/api/etcdhttp/health.go", "code v3.6.14:server/etcdserver/apply_v2.go"]
   }
 

@@ -96,8 +96,8 @@ impl Engine<'_> {
         }
         if replacement.kind == ReplacementKind::Rollback {
             todo.push(format!(
-                "where `{command}` ends like this again, the rollback points do not make a cluster: `quorate restore -anew BACKUP` \
-                 makes one of a backup (`quorate backup list`)"
+                "where `{command}` ends like this again, the rollback points do not make a cluster: declare the version of a \
+                 backup (`quorate backup list`), and `quorate restore -anew BACKUP` makes one of it"
             ));
         }
         todo

@@ -107,6 +107,7 @@ fn host(number: usize, running: &str) -> HostFacts {
         beside: Vec::new(),
         member: Some(member_facts(number, running)),
         store_read_only: false,
+        unprivileged: false,
         store_free: Some(Bytes::mebi(8 * 1024)),
         store_device: None,
         scratch_free: None,
@@ -482,5 +483,20 @@ impl Situation {
     #[track_caller]
     pub fn refused(&self, rule: &str) -> String {
         self.refused_by(&[rule])
+    }
+}
+
+/// Options in units that quorate can rewrite.
+impl Situation {
+    /// Every member gets these additional arguments, in a unit below /etc.
+    pub fn started_with(self, args: &str) -> Self {
+        self.every_facts(|facts| {
+            facts.args.extend(args.split_whitespace().map(str::to_owned));
+            super::settings::by_its_unit(facts);
+        })
+    }
+
+    pub fn with_rewrites(self) -> Self {
+        self.declared(|cluster| cluster.rollout.settings = SettingsPolicy::Rewrite)
     }
 }

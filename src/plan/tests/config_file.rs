@@ -10,7 +10,7 @@ use crate::spec::model::SettingsPolicy;
 const PATH: &str = "/etc/etcd.yml";
 
 /// m1 has a config file with its options, and these lines.
-fn with_lines(from: &str, to: &str, lines: &str) -> Situation {
+pub(super) fn with_lines(from: &str, to: &str, lines: &str) -> Situation {
     healthy(from).to(to).facts("m1", |facts| {
         let own: String = facts.options.iter().map(|set| format!("{}: \"{}\"\n", set.name, set.value)).collect();
         let text = own + lines;

@@ -240,7 +240,9 @@ fn the_next_start_would_use_other_arguments() {
 
 #[test]
 fn a_declared_setting_differs() {
-    assert_snapshot!(rung().setting("quota-backend-bytes", "8589934592").refused_by(&["settings-as-declared"; 3]));
+    assert_snapshot!(
+        rung().started_with("").setting("quota-backend-bytes", "8589934592").refused_by(&["settings-as-declared"; 3])
+    );
 }
 
 #[test]

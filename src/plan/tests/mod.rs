@@ -1,6 +1,7 @@
 //! The planner as a whole: each situation that a cluster may be in, and the plan or the refusals that a person gets to
 //! read for it; and what holds of every plan, over random clusters.
 
+mod advice;
 mod anew;
 mod architecture;
 mod authentication;
@@ -13,6 +14,7 @@ mod down;
 mod hosts;
 mod large;
 mod membership;
+mod obsolete;
 mod options;
 mod packages;
 mod properties;

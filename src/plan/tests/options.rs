@@ -4,8 +4,6 @@ use insta::assert_snapshot;
 
 use super::builders::*;
 use crate::observe::inventory::{NextStart, OptionSource};
-use crate::observe::settings::{SettingsFile, SettingsKind};
-use crate::spec::model::SettingsPolicy;
 
 fn to_3_4() -> Situation {
     healthy("3.3.27").to("3.4.45")
@@ -154,16 +152,12 @@ fn what_etcd_does_not_hold_against_its_config_file() {
 
 #[test]
 fn v2_keys_where_the_new_version_does_not_serve_them() {
-    let used = to_3_4().v2_data(40, crate::units::Bytes::mebi(1));
+    let used = to_3_4().v2_data(40, crate::units::Bytes::mebi(1)).started_with("");
     let on_each = "v2-users-set-enable-v2";
     assert_snapshot!(used.refused_by(&[on_each, on_each, on_each]));
     // Where files may be rewritten, it is set together with the binary.
-    let rewriting = used.every_facts(|facts| {
-        let path = "/etc/systemd/system/etcd.service".to_owned();
-        let text = format!("[Service]\nExecStart=/usr/bin/etcd {}\n", facts.args.join(" "));
-        facts.files = vec![SettingsFile { path, kind: SettingsKind::Unit, text }];
-    });
-    let rewriting = rewriting.declared(|cluster| cluster.rollout.settings = SettingsPolicy::Rewrite);
+
+    let rewriting = used.with_rewrites();
     assert!(rewriting.planned().contains("+ExecStart=/usr/bin/etcd --enable-v2=true"), "{}", rewriting.planned());
     // Unless the spec itself turns it off.
     let off = rewriting.setting("enable-v2", "false").refused(on_each);

@@ -131,11 +131,6 @@ fn an_option_that_ends_on_the_way_is_refused_and_one_that_comes_later_is_set_wit
     let climb = || rewriting(healthy("3.4.45").to("3.6.14").by(&["3.5.33"]).every_facts(by_its_unit));
     let refused = climb().setting("enable-v2", "false").refused("option-removed");
     assert!(refused.contains("`settings` declares enable-v2"), "{refused}");
-    let there = healthy("3.5.33").to("3.6.14").every_facts(|facts| {
-        facts.args.push("--enable-v2=false".to_owned());
-        by_its_unit(facts);
-    });
-    rewriting(there).setting("enable-v2", "false").refused("option-removed");
     let plan = climb().setting("feature-gates", "InitialCorruptCheck=true").plan().unwrap();
     assert_eq!(step_of(&plan, "m1").settings, None);
     let last = plan.later.last().unwrap().rung.steps.iter().find_map(|step| match &step.action {

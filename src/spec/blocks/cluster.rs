@@ -82,7 +82,7 @@ fn parts(
     taken.extend(members.iter().map(|read| Taken::by(read, &runtime)));
     let releases = releases(section, version.as_ref(), cx);
     let client = section.block("client", cx).map(|block| client::read(file, block, cx)).unwrap_or_default();
-    let settings = settings::read(section, version.as_ref(), runtime.is_managed(), cx);
+    let settings = settings::read(section, version.as_ref(), (runtime.is_managed(), rollout.settings), cx);
     if runtime.is_managed() {
         let are_unknown = section.has("settings") && settings.is_empty();
         schemes_fit(&members, &runtime, (&settings, are_unknown), cx);

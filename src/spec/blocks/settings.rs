@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::super::eval::Cx;
 use super::super::load::UnfitSetting;
+use super::super::model::SettingsPolicy;
 use super::super::rule::SpecRule;
 use super::super::section::{Placed, Section, check_characters};
 use super::super::source::Site;
@@ -44,7 +45,12 @@ pub fn said_elsewhere(option: &str) -> Option<&'static str> {
 }
 
 /// `version`: the declared one. `is_managed`: quorate makes the members.
-pub fn read(section: &Section, version: Option<&Version>, is_managed: bool, cx: &mut Cx) -> BTreeMap<String, String> {
+pub fn read(
+    section: &Section,
+    version: Option<&Version>,
+    (is_managed, policy): (bool, SettingsPolicy),
+    cx: &mut Cx,
+) -> BTreeMap<String, String> {
     let (mut settings, mut sites) = (BTreeMap::new(), BTreeMap::new());
     for (key, Placed { value, site }) in section.map("settings", cx).unwrap_or_default() {
         if let Err((summary, why)) = check_key(&key) {
@@ -80,12 +86,16 @@ pub fn read(section: &Section, version: Option<&Version>, is_managed: bool, cx: 
         }
     }
     let unfit = version.zip(cx.names.unfit).map(|(version, unfit)| unfit(&settings, version));
-    for UnfitSetting { option, is_value, detail } in unfit.unwrap_or_default() {
+    for UnfitSetting { option, is_value, is_obsolete, detail } in unfit.unwrap_or_default() {
         let (rule, summary) = match is_value {
             true => (SpecRule::Value, "Value that etcd refuses"),
             false => (SpecRule::UnknownSetting, "Option of another version"),
         };
-        if let Some(site) = sites.get(&option) {
+        let Some(site) = sites.get(&option) else { continue };
+        // A plan ignores it for members that exist, but cannot create a member with it.
+        if is_obsolete && !is_managed && policy == SettingsPolicy::Rewrite {
+            cx.reports.warning(rule, Some(*site), summary, detail);
+        } else {
             cx.reports.error(rule, *site, summary, detail);
         }
     }

@@ -61,7 +61,7 @@ struct ImportOutput {
     cluster: String,
     version: Version,
     members: Vec<String>,
-    /// What a plan says other than that there is nothing to do.
+    /// What a plan reports other than "no changes", and rights that the account lacks.
     problems: Vec<String>,
 }
 

@@ -1,0 +1,111 @@
+//! Reports what would make the planner refuse to restart a member. The checks themselves are the planner's.
+
+use crate::drift::judge::{Judge, Judged, Words};
+use crate::drift::{Check, Finding, Input, Outcome};
+use crate::plan::model::Refusal;
+use crate::plan::restart_refusals;
+use crate::plan::survey::{Standing, Survey, Surveyed};
+
+/// Planner rules that are drift checks under their own name, because the next restart would fail or lose data. Any
+/// other rule is reported as [`Check::MemberRestartable`].
+const CRITICAL: [Check; 4] = [Check::NoForcedCluster, Check::LogThere, Check::DataAtNextStart, Check::StartPermitted];
+
+/// Planner rules whose cause another drift check may already have reported under a different name.
+const ALIASES: [(&str, Check); 2] = [("systemd-there", Check::UnitLoaded), ("disk-room", Check::DiskData)];
+
+/// Rules that an account other than root fails on a healthy host.
+const NEED_ROOT: [&str; 2] = ["store-writable", "binary-replaceable"];
+
+/// The planner's refusals, to be distributed over the members.
+pub struct RestartBlockers(Vec<Refusal>);
+
+impl RestartBlockers {
+    pub fn find(input: &Input<'_>) -> Self {
+        Self(restart_refusals(input.cluster, input.inventory, input.knowledge, input.releases))
+    }
+
+    /// Call this after the member's other checks, so that no cause is reported twice.
+    pub fn report(&self, survey: &Survey<'_>, member: &Surveyed<'_>, judge: &mut Judge) {
+        let is_stopped = matches!(member.standing, Standing::Stopped { .. });
+        // A refusal that names no member is reported once, for the first stopped member or else the first member.
+        let gets_unnamed = || {
+            let first = survey.stopped().next().or(survey.members.first().copied());
+            first.is_some_and(|first| first.view.name == member.view.name)
+        };
+        let mut by_check: Vec<(Check, Vec<&Refusal>)> =
+            CRITICAL.into_iter().chain([Check::MemberRestartable]).map(|check| (check, Vec::new())).collect();
+        for refusal in &self.0 {
+            if !refusal.member.as_ref().map_or_else(gets_unnamed, |name| *name == member.view.name) {
+                continue;
+            }
+            match CRITICAL.iter().position(|check| check.name() == refusal.rule) {
+                Some(place) => by_check[place].1.push(refusal),
+                None if is_covered(refusal, is_stopped, judge) => {}
+                None => by_check[CRITICAL.len()].1.push(refusal),
+            }
+        }
+        for (check, refusals) in by_check {
+            judge.take(check, Some(member.view), judged(check, member, refusals));
+        }
+    }
+}
+
+/// Whether a drift check for the same rule has reported the cause, is ignored, or has said why it could not be made.
+fn is_covered(refusal: &Refusal, is_stopped: bool, judge: &Judge) -> bool {
+    let alias = ALIASES.iter().find(|(rule, _)| *rule == refusal.rule).map(|(_, check)| *check);
+    let Some(check) = alias.or_else(|| Check::ALL.into_iter().find(|check| check.name() == refusal.rule)) else {
+        return false;
+    };
+    match judge.outcome(check, refusal.member.as_ref()) {
+        Some(Outcome::Holds) => false,
+        // Drift compares the binary with the running process; the planner also checks that of a stopped member.
+        Some(Outcome::NotMade { .. }) => !(is_stopped && check == Check::BinaryOnDisk),
+        Some(Outcome::Found | Outcome::Ignored) | None => true,
+    }
+}
+
+fn judged(check: Check, member: &Surveyed<'_>, refusals: Vec<&Refusal>) -> Judged {
+    let host = member.host().ok_or("its host cannot be seen")?;
+    let facts = member.facts().ok_or("the member is not found on its host")?;
+    let (unchecked, failed): (Vec<_>, Vec<_>) =
+        refusals.into_iter().partition(|refusal| host.unprivileged && NEED_ROOT.contains(&refusal.rule.as_str()));
+    if failed.is_empty() {
+        let depends_on_next_start = matches!(check, Check::NoForcedCluster | Check::DataAtNextStart);
+        if depends_on_next_start && facts.started_by_other && facts.config_file.is_none() {
+            return Err("its unit does not start etcd itself: what a restart would use cannot be told".to_owned());
+        }
+        let needs_root = match check {
+            Check::NoForcedCluster | Check::DataAtNextStart => facts.environment_unread && facts.config_file.is_none(),
+            Check::StartPermitted => host.unprivileged && host.unit.is_some(),
+            _ => !unchecked.is_empty(),
+        };
+        if needs_root {
+            return Err("it needs root on the host".to_owned());
+        }
+    }
+    let words = |refusal: &Refusal| {
+        let words = Words::new(&refusal.must, &refusal.seen).todo(&refusal.fix);
+        if check == Check::MemberRestartable { words.about(&refusal.rule) } else { words }
+    };
+    Ok(failed.into_iter().map(words).collect())
+}
+
+/// These findings make every `plan` and `apply` refuse, so advice to run one of them must name them first.
+pub fn order_advice(findings: &mut [Finding]) {
+    const ADVISE_APPLY: [Check; 9] = [
+        Check::OneVersion,
+        Check::ClusterVersionFollows,
+        Check::RunFinished,
+        Check::MemberRunning,
+        Check::PeerUrlsUnchanged,
+        Check::VersionAsDeclared,
+        Check::UnitUnchanged,
+        Check::SettingsAsDeclared,
+        Check::OptionsUnchanged,
+    ];
+    let mut checks = findings.iter().map(|finding| finding.check);
+    let Some(blocker) = checks.find(|check| matches!(check, Check::NoForcedCluster | Check::LogThere)) else { return };
+    for finding in findings.iter_mut().filter(|finding| ADVISE_APPLY.contains(&finding.check)) {
+        finding.todo = format!("Resolve {} first: plan and apply refuse until then. {}", blocker.name(), finding.todo);
+    }
+}

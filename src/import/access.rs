@@ -1,0 +1,92 @@
+//! What import could not read or was not allowed to ask, with advice in terms of import's own options.
+//!
+//! Errors of the connection and of the etcd client advise changing the spec, which does not exist yet.
+
+use super::{Asked, PASSWORD, Reach};
+use crate::etcd::NO_TLS;
+use crate::observe::inventory::{HostFacts, Inventory, MemberFacts, MemberView, NOT_ASKED, NOT_LET_IN, NOT_THERE};
+use crate::plan::advice::BECOME_ROOT;
+use crate::units::Advised;
+
+/// Explains why the member cannot be imported, if the cause is missing rights or credentials.
+pub(super) fn denial(view: &MemberView, asked: &Asked) -> Option<String> {
+    let host = view.host.known()?;
+    let explained =
+        |seen: &str, advice: &str| format!("{}: {}\n  do: {advice}", view.host_label, Advised::of(seen).seen);
+    let why = match view.etcd.known() {
+        Some(etcd) if host.member.is_some() => return Some(explained(etcd.denied.as_ref()?, &to_log_in(asked))),
+        _ => view.etcd.why().unwrap_or_default(),
+    };
+    let is_running = host.processes.iter().any(|process| process.is_declared_member);
+    let notes = host.notes.join("; ");
+    if host.member.is_none() && is_running {
+        let advice = if host.unprivileged { as_root(asked) } else { "fix that on the host, then import again" };
+        return Some(explained(&format!("etcd runs, but its configuration is unknown: {notes}"), advice));
+    }
+    if let Some(seen) = why.strip_prefix(NOT_LET_IN) {
+        return Some(explained(seen, &to_log_in(asked)));
+    }
+    if host.unprivileged {
+        if !is_running && host.unit.as_ref().is_some_and(|unit| unit.active_state == "active") {
+            return Some(explained("the unit is active, but this account cannot see its process", as_root(asked)));
+        }
+        if host.member.as_ref().is_some_and(|facts| facts.environment_unread && facts.config_file.is_none()) {
+            let seen = format!("this account may not read the environment of etcd, and etcd was not reached: {why}");
+            return Some(explained(&seen, as_root(asked)));
+        }
+        if why.starts_with(NOT_ASKED) && !why.contains(NOT_THERE) {
+            return Some(explained(why, as_root(asked)));
+        }
+    }
+    (is_running && (why.contains(NO_TLS) || why.contains(NOT_THERE))).then(|| explained(why, to_pass_tls(asked)))
+}
+
+fn as_root(asked: &Asked) -> &'static str {
+    match asked.reach {
+        Reach::Local => "run the import as root",
+        Reach::Ssh { .. } => "import again with -sudo, or log in as root",
+    }
+}
+
+fn to_log_in(asked: &Asked) -> String {
+    let password = format!("the environment variable QUORATE_VAR_{PASSWORD}");
+    match &asked.etcd_user {
+        None => format!(
+            "authentication is enabled: import again with -etcd-user=root (or another user with the root role), and \
+             that user's password in {password}"
+        ),
+        Some(user) => format!("check that the etcd user {user:?} exists and has the root role, and check {password}"),
+    }
+}
+
+fn to_pass_tls(asked: &Asked) -> &'static str {
+    if asked.certificates.is_empty() {
+        "check the member's certificates, or name other files on the hosts with -client-ca, -client-cert and -client-key"
+    } else {
+        "check that -client-ca, -client-cert and -client-key name files on the hosts that the member accepts"
+    }
+}
+
+/// Whether the data directory was read from the member, and not derived from its unit or from a default.
+pub(super) fn is_data_dir_known(facts: &MemberFacts) -> bool {
+    // An account that may not read the environment of a process may not read its working directory either.
+    let is_absolute = facts.option("data-dir").is_some_and(|option| option.value.starts_with('/'));
+    !facts.environment_unread || (is_absolute && !facts.is_guessed("data-dir"))
+}
+
+/// Describes the hosts on which the account can observe too little to import everything, or to upgrade.
+#[must_use]
+pub(crate) fn missing_rights(inventory: &Inventory) -> Option<String> {
+    let is_limited = |host: &HostFacts| {
+        let is_hidden = host.member.as_ref().is_some_and(|facts| facts.environment_unread || facts.binary.unseen);
+        is_hidden || (host.unprivileged && host.store_read_only)
+    };
+    let limited = inventory.members.iter().filter(|view| view.host.known().is_some_and(is_limited));
+    let names: Vec<&str> = limited.map(|view| view.name.as_str()).collect();
+    (!names.is_empty()).then(|| {
+        format!(
+            "quorate is not root on {}, so the spec omits what it could not read there. Before an upgrade, {BECOME_ROOT}",
+            names.join(", ")
+        )
+    })
+}

@@ -1,0 +1,63 @@
+//! Chooses the options that an imported spec declares.
+//!
+//! An option that is left out is not lost: drift compares it with the baseline that import stores.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::knowledge::Knowledge;
+use crate::observe::inventory::{Inventory, MemberFacts, OptionSource};
+use crate::plan::slips_of_settings;
+use crate::spec;
+use crate::units::Version;
+
+/// Options that describe one member and not the cluster.
+const OF_THE_MEMBER: [&str; 2] = ["wal-dir", "strict-reconfig-check"];
+
+/// The members' options, sorted by whether the spec can declare them.
+#[derive(Debug, Default)]
+pub(super) struct ImportedSettings {
+    pub declared: BTreeMap<String, String>,
+    /// Not the same on all members.
+    pub differing: BTreeSet<String>,
+    /// Removed, renamed or rejected by a later etcd. Declaring them would contradict the upgrade.
+    pub short_lived: BTreeSet<String>,
+    /// The account could not read them on every member.
+    pub unread: BTreeSet<String>,
+}
+
+pub(super) fn select_settings(inventory: &Inventory, version: &Version, knowledge: &Knowledge) -> ImportedSettings {
+    let members: Vec<&MemberFacts> =
+        inventory.members.iter().filter_map(|view| view.host.known()?.member.as_ref()).collect();
+    let is_setting =
+        |name: &&str| knowledge.flag(name).is_some() && !spec::is_said_elsewhere(name) && !OF_THE_MEMBER.contains(name);
+    let options = members.iter().flat_map(|facts| &facts.options).filter(|option| option.effective);
+    let names: BTreeSet<&str> = options.map(|option| option.name.as_str()).filter(is_setting).collect();
+
+    let mut settings = ImportedSettings::default();
+    for name in names {
+        let values: BTreeSet<Option<&String>> =
+            members.iter().map(|facts| facts.option(name).map(|option| &option.value)).collect();
+        if members.iter().any(|facts| facts.is_guessed(name)) {
+            settings.unread.insert(name.to_owned());
+        } else if let (1, Some(Some(value))) = (values.len(), values.first()) {
+            settings.declared.insert(name.to_owned(), (*value).clone());
+        } else {
+            settings.differing.insert(name.to_owned());
+        }
+    }
+
+    let is_in_config_file = |name: &str| {
+        let mut sources = members.iter().filter_map(|facts| facts.option(name)).map(|option| &option.source);
+        sources.any(|source| matches!(source, OptionSource::ConfigFile { .. }))
+    };
+    let later = knowledge.rungs().iter().filter_map(|rung| knowledge.latest(rung.to)).filter(|later| *later > version);
+    for version in std::iter::once(version).chain(later) {
+        let rejected = slips_of_settings(&settings.declared, version, knowledge).into_iter().map(|slip| slip.option);
+        let is_ignored = |name: &&String| {
+            is_in_config_file(name) && knowledge.flag(name).is_some_and(|flag| !flag.is_read_from_config(version))
+        };
+        settings.short_lived.extend(rejected.chain(settings.declared.keys().filter(is_ignored).cloned()));
+    }
+    settings.short_lived.retain(|name| settings.declared.remove(name).is_some());
+    settings
+}
