@@ -124,7 +124,7 @@ impl Features {
     pub(crate) fn unsupported_arch<'a>(&self, arch: &'a str) -> Option<&'a str> {
         let is_needed = match arch {
             "amd64" => false,
-            "ppc64le" => !self.has(Feature::SupportsPpc64le),
+            "ppc64le" => self.has(Feature::NeedsUnsupportedArchSwitch) && !self.has(Feature::SupportsPpc64le),
             "arm64" | "s390x" => self.has(Feature::NeedsUnsupportedArchSwitch),
             unknown => !unknown.is_empty(),
         };

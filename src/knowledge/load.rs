@@ -154,7 +154,8 @@ impl Draft {
         for pair in self.flags.windows(2).filter(|pair| pair[0].name == pair[1].name) {
             gaps.push((format!("flag \"{}\"", pair[0].name), "there are two blocks for this option".to_owned()));
         }
-        for feature in Feature::ALL {
+        // A user's own folder may have been copied from a release that did not have this feature yet.
+        for feature in Feature::ALL.iter().filter(|feature| **feature != Feature::SupportsPpc64le) {
             if !self.features.iter().any(|fact| fact.feature == *feature) {
                 gaps.push((format!("feature \"{}\"", feature.name()), "the block is missing".to_owned()));
             }

@@ -207,8 +207,8 @@ given_up() {
 }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.4.23 3.5.33 3.6.14 3.7.1
-if [[ $# -gt 0 ]]; then "$@" && exit; fi
 own_modules
+if [[ $# -gt 0 ]]; then "$@" && exit; fi
 born_on_3_4
 born_on_3_5
 say "keys of the v2 API"
