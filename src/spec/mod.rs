@@ -9,25 +9,19 @@
 //! `blocks` reads and checks, each block in a file of its own, through `section`. `format` lays out text.
 
 mod blocks;
-mod by_trial;
 mod constant;
 mod decimal;
 mod diagnostic;
-mod entries;
 mod eval;
 mod format;
 mod functions;
-mod headers;
 mod json;
-mod layout;
 mod load;
 mod locals;
-mod mend;
 mod mismatch;
 pub mod model;
 mod names;
 mod number;
-mod otherwise;
 mod parse;
 mod rule;
 mod scan;
@@ -38,7 +32,6 @@ mod source;
 mod takes;
 mod text;
 mod types;
-mod unclosed;
 mod unify;
 mod value;
 mod variables;

@@ -1,19 +1,15 @@
-//! Text to syntax tree. When a part cannot be parsed it is reported, blanked out and left out, and the rest is parsed
-//! again: so all errors of a file are seen at once, and every range keeps its place.
+//! Parses a source file. A syntax error ends the file: only the first is reported, with its location and a hint.
 
 use std::ops::Range;
 
 use hcl_edit::structure::Body;
 
 use super::diagnostic::{Diagnostic, Reports, Severity};
-use super::mend::leave_out;
 use super::rule::SpecRule;
 use super::scan::{self, Kind, Token};
 use super::source::{self, FileId, Site, Sources};
-use super::{entries, mend, text};
+use super::text;
 
-/// After this many syntax errors in one file the rest is left unread.
-const MAX_SYNTAX_ERRORS: usize = 20;
 /// The stack that parsing and evaluation get: the depth of both is bounded, and this is several times what it needs.
 const STACK_BYTES: usize = 32 * 1024 * 1024;
 
@@ -32,52 +28,39 @@ pub fn with_stack<T: Send>(work: impl FnOnce() -> T + Send) -> Result<T, Diagnos
     })
 }
 
-/// Parses one source. What could not be parsed is reported, and missing from what is returned.
+/// Parses one source. After a syntax error the body is empty, and nothing that the file may declare is reported as missing.
 pub fn parse(file: FileId, sources: &Sources, reports: &mut Reports) -> Body {
-    // The scan ends at the nesting limit, so the rest of the file would only look unbalanced.
-    if let Some(fault) = scan::scan(sources.text(file)).faults.into_iter().find(|fault| fault.rule == SpecRule::Limits)
-    {
-        let site = Site { file, start: fault.range.start, end: fault.range.end };
-        reports.error(fault.rule, site, fault.summary, fault.detail);
-        reports.mark_unread(sources.text(file));
-        return Body::new();
-    }
-    let Some((mut text, scan)) = mend::mended(file, sources, reports) else {
-        reports.mark_unread(sources.text(file));
-        return Body::new();
-    };
-    let mut items = None;
-    for _ in 0..MAX_SYNTAX_ERRORS {
-        let error = match hcl_edit::parser::parse_body(&text) {
+    let text = sources.text(file);
+    let site = |range: &Range<usize>| Site { file, start: range.start, end: range.end };
+    let scan = scan::scan(text);
+    if let Some(marker) = conflict_marker(text, &scan.tokens) {
+        let detail = "Choose one of the two versions, and remove the conflict markers.";
+        reports.error(SpecRule::Syntax, site(&marker), "Merge conflict", detail);
+    } else if let Some(fault) = scan.faults.first() {
+        reports.error(fault.rule, site(&fault.range), fault.summary, fault.detail.as_str());
+    } else {
+        match hcl_edit::parser::parse_body(text) {
             Ok(body) => return body,
-            Err(error) => error,
-        };
-        let items = items.get_or_insert_with(|| items_of(&scan.tokens));
-        // At the end of a text the parser names its last byte, which may be inside a character.
-        let offset =
-            place_of(&text, error.message(), source::floor_boundary(sources.text(file), error.location().offset()));
-        // Of a list or a map only the part that is wrong.
-        if let Some(comma) =
-            is_between_elements(error.message()).then(|| entries::put_comma(&mut text, &scan.tokens, offset))
-            && comma
-        {
-            report(file, sources.text(file), &error, offset, None, reports);
-            continue;
+            Err(error) => {
+                // At the end of a text the parser names its last byte, which may be inside a character.
+                let offset = place_of(text, error.message(), source::floor_boundary(text, error.location().offset()));
+                report(file, text, &error, offset, innermost(&items_of(&scan.tokens), offset).as_ref(), reports);
+            }
         }
-        if let Some(entry) = entries::around(&text, &scan.tokens, offset) {
-            report(file, sources.text(file), &error, offset, None, reports);
-            leave_out(&mut text, entry, reports);
-            continue;
-        }
-        let item = innermost(items, offset);
-        let shown = item.as_ref().map(|item| item.within(sources.text(file)));
-        report(file, sources.text(file), &error, offset, shown.as_ref(), reports);
-        let Some(item) = item else { break };
-        items.retain(|other| *other != item);
-        leave_out(&mut text, item.range, reports);
     }
-    reports.mark_unread(&text);
+    reports.mark_unread(text);
     Body::new()
+}
+
+/// The first `<<<<<<<` that git has left at the start of a line, outside strings and comments.
+fn conflict_marker(text: &str, tokens: &[Token]) -> Option<Range<usize>> {
+    const MARKER: &str = "<<<<<<<";
+    let is_quoted = |at: usize| {
+        let holds = |token: &Token| token.range.start < at && at < token.range.end;
+        tokens.iter().any(|token| matches!(token.kind, Kind::Heredoc | Kind::Comment) && holds(token))
+    };
+    let (at, _) = text.match_indices(MARKER).find(|(at, _)| *at == 0 || text[..*at].ends_with('\n'))?;
+    (!is_quoted(at)).then_some(at..at + MARKER.len())
 }
 
 /// An attribute, a block, or something that is neither, and how deep it is nested.
@@ -90,15 +73,6 @@ struct Item {
     name: Range<usize>,
     /// Which body it is in: attributes with the same name in the same body are doubles.
     body: usize,
-}
-
-impl Item {
-    /// As it is in the original. Braces that were missing at the end of a file lie behind it, and a quote may be a part of one character.
-    fn within(&self, text: &str) -> Self {
-        let place = |offset: usize| source::floor_boundary(text, offset);
-        let range = |range: &Range<usize>| place(range.start)..place(range.end);
-        Self { range: range(&self.range), name: range(&self.name), ..self.clone() }
-    }
 }
 
 /// The smallest item around an offset.
@@ -203,7 +177,6 @@ fn report(
     reports: &mut Reports,
 ) {
     let message = error.message();
-    // Found in the mended text: in the original it may be inside of a quote.
     let offset = source::floor_boundary(text, better_place(text, message, offset, item));
     let here = Site { file, start: offset, end: end_of_word(text, offset) };
     if message.contains("found redefined attribute") {
@@ -266,7 +239,7 @@ fn advice(text: &str, message: &str, here: Site, item: Option<&Item>) -> String 
     if message.starts_with("invalid escape") {
         return "A \"\\\" in a text is written twice: \"\\\\\".".to_owned();
     }
-    if let Some(word) = entries::unquoted(text, here.start) {
+    if let Some(word) = unquoted(text, here.start) {
         return format!("Text stands in quotes: \"{word}\".");
     }
     if is_between_elements(message) {
@@ -308,6 +281,21 @@ fn advice(text: &str, message: &str, here: Site, item: Option<&Item>) -> String 
         detail.push_str(" A block on one line holds one attribute; give each its own line.");
     }
     detail
+}
+
+/// A value that lacks its quotes: a path, or a word that starts with a digit, such as `10s` or `8GB`.
+fn unquoted(text: &str, offset: usize) -> Option<&str> {
+    if text[offset..].starts_with('/') {
+        let length = text[offset..].find(|c: char| c.is_whitespace() || "\",;)]}".contains(c));
+        return Some(&text[offset..length.map_or(text.len(), |length| offset + length)]).filter(|path| path.len() > 1);
+    }
+    let is_part = |c: char| c.is_ascii_alphanumeric() || "._-".contains(c);
+    let start = text[..offset].trim_end_matches(is_part).len();
+    let length = text[start..].find(|c| !is_part(c)).unwrap_or(text.len() - start);
+    let word = &text[start..start + length];
+    // The parser has read the number, and stopped at a letter.
+    let goes_on = text[offset..].starts_with(|c: char| c.is_ascii_alphabetic());
+    (goes_on && start < offset && word.starts_with(|c: char| c.is_ascii_digit())).then_some(word)
 }
 
 /// `if` or `for` where a template has more of them than ends.

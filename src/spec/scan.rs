@@ -11,10 +11,6 @@ use super::text;
 
 /// How deep brackets, blocks and templates may be nested. The parser's own limit is 64.
 pub const MAX_NESTING: usize = 48;
-/// What is said of a brace that nothing closes.
-pub const NO_END: &str = "Block without end";
-/// The same of a quote.
-pub const NO_STRING_END: &str = "String without end";
 /// After this many errors in one file the rest is noise.
 const MAX_ERRORS: usize = 20;
 
@@ -54,12 +50,6 @@ pub struct Fault {
     pub rule: SpecRule,
     pub summary: &'static str,
     pub detail: String,
-    /// What follows on other lines can be read as if nothing were wrong.
-    pub is_within_line: bool,
-    /// It is a bracket that closes something else than what is open, or nothing.
-    pub is_closing: bool,
-    /// What is open there: where, and what would close it.
-    pub open: Option<(usize, char)>,
 }
 
 #[derive(Debug, Default)]
@@ -117,33 +107,11 @@ impl Scanner<'_> {
     }
 
     fn fault(&mut self, rule: SpecRule, range: Range<usize>, summary: &'static str, detail: impl Into<String>) {
-        self.out.faults.push(Fault {
-            range,
-            rule,
-            summary,
-            detail: detail.into(),
-            is_within_line: true,
-            is_closing: false,
-            open: None,
-        });
+        self.out.faults.push(Fault { range, rule, summary, detail: detail.into() });
     }
 
-    /// After this one nobody can tell what the other lines mean.
-    fn fault_of_all(&mut self, rule: SpecRule, range: Range<usize>, summary: &'static str, detail: impl Into<String>) {
-        self.out.faults.push(Fault {
-            range,
-            rule,
-            summary,
-            detail: detail.into(),
-            is_within_line: false,
-            is_closing: false,
-            open: None,
-        });
-    }
-
-    fn fault_of_closing(&mut self, detail: String, open: Option<(usize, char)>) {
-        let (rule, range, summary) = (SpecRule::Syntax, self.at..self.at + 1, "Brackets do not match");
-        self.out.faults.push(Fault { range, rule, summary, detail, is_within_line: false, is_closing: true, open });
+    fn fault_of_closing(&mut self, detail: String) {
+        self.fault(SpecRule::Syntax, self.at..self.at + 1, "Brackets do not match", detail);
     }
 
     fn token(&mut self, kind: Kind, length: usize) {
@@ -157,7 +125,7 @@ impl Scanner<'_> {
     fn enter(&mut self, mode: Mode) {
         if self.modes.len() == MAX_NESTING {
             let detail = format!("Brackets, blocks and templates may be nested {MAX_NESTING} deep, no deeper.");
-            self.fault_of_all(SpecRule::Limits, self.at..self.at + 1, "Nested too deep", detail);
+            self.fault(SpecRule::Limits, self.at..self.at + 1, "Nested too deep", detail);
             // What follows cannot be told apart any more.
             self.at = self.text.len();
             self.modes.clear();
@@ -230,7 +198,7 @@ impl Scanner<'_> {
                 self.token(Kind::Comment, length + 2);
             }
             None => {
-                self.fault_of_all(
+                self.fault(
                     SpecRule::Syntax,
                     self.at..self.at + 2,
                     "Comment without end",
@@ -300,7 +268,7 @@ impl Scanner<'_> {
         if let Some(Mode::Quoted { at }) = outermost.and_then(|index| self.modes.drain(index..).next()) {
             let detail = "A string ends on the line it starts on: a \" is missing, or the } of a ${. For text of several lines write \
                           <<-EOT … EOT, or \\n for a line end.";
-            self.fault(SpecRule::Syntax, at..self.at, NO_STRING_END, detail);
+            self.fault(SpecRule::Syntax, at..self.at, "String without end", detail);
         }
         self.leave_template();
     }
@@ -349,7 +317,7 @@ impl Scanner<'_> {
                 self.token(Kind::Close(byte), 1);
             }
             Some(Mode::Bracket { at, .. }) if byte != b'}' && self.is_of_block(*at) && !self.is_open(byte) => {
-                self.fault_of_closing(format!("Nothing is open that this {:?} could close.", byte as char), None);
+                self.fault_of_closing(format!("Nothing is open that this {:?} could close.", byte as char));
                 self.token(Kind::Close(byte), 1);
             }
             Some(Mode::Bracket { byte: open, at }) => {
@@ -361,13 +329,13 @@ impl Scanner<'_> {
                     closing(open) as char,
                     byte as char
                 );
-                self.fault_of_closing(detail, Some((at, closing(open) as char)));
+                self.fault_of_closing(detail);
                 self.close_outer(byte);
                 self.token(Kind::Close(byte), 1);
             }
             _ => {
                 let detail = format!("Nothing is open that this {:?} could close.", byte as char);
-                self.fault_of_closing(detail, None);
+                self.fault_of_closing(detail);
                 self.token(Kind::Close(byte), 1);
             }
         }
@@ -401,15 +369,15 @@ impl Scanner<'_> {
             match mode {
                 Mode::Bracket { byte, at } => {
                     let detail = self.unclosed_bracket(byte, at);
-                    let what = if byte == b'{' { NO_END } else { "Bracket without end" };
-                    self.fault_of_all(SpecRule::Syntax, at..at + 1, what, detail);
+                    let what = if byte == b'{' { "Block without end" } else { "Bracket without end" };
+                    self.fault(SpecRule::Syntax, at..at + 1, what, detail);
                 }
                 Mode::Interpolation { at } => {
                     let detail = "There is no } for this ${. A literal ${ is written $${.";
-                    self.fault_of_all(SpecRule::Syntax, at..at + 2, "Template without end", detail);
+                    self.fault(SpecRule::Syntax, at..at + 2, "Template without end", detail);
                 }
                 Mode::Quoted { at } => {
-                    self.fault_of_all(
+                    self.fault(
                         SpecRule::Syntax,
                         at..at + 1,
                         "String without end",
@@ -419,7 +387,7 @@ impl Scanner<'_> {
                 Mode::Heredoc { at, word } => {
                     let word = &self.text[word];
                     let detail = format!("There is no line with only {} on it.", text::quoted(word));
-                    self.fault_of_all(SpecRule::Syntax, at..at + 2, "Heredoc without end", detail);
+                    self.fault(SpecRule::Syntax, at..at + 2, "Heredoc without end", detail);
                 }
             }
         }

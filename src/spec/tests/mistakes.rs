@@ -18,43 +18,7 @@ fn errors(spec: &str) -> String {
 const CLUSTER: &str = "cluster \"p\" {\n  version = \"3.5\"\n  member \"m1\" { adress = \"10.0.0.\" }\n}\n";
 
 #[test]
-fn of_lists_and_maps_each_wrong_part_is_told() {
-    assert_snapshot!(errors(
-        "variable \"hosts\" {
-  type = list(string)
-  default = [
-    \"10.0.0.11\" # one
-    \"10.0.0.12\"
-    \"10.0.0.13\",
-  ]
-}
-locals {
-  ports = {
-    m1 = { client = 2379 peer = 2380 }
-    m2 = { client = 2379, peer 2380 }
-    m3 \"x\"
-    m4 =
-    m5 = foo bar
-  }
-  one = [1, , 3, max(1 2), var.nope]
-}
-cluster \"p\" {
-  version = \"3.5.33\"
-  settings = {
-    heartbeat-interval = 100ms
-    quota-backend-bytes = 8GB
-    max-request-bytes = var.nothing
-    Bad = 1
-  }
-  rollout { soak = 10s }
-  member \"m1\" { address = local.ports.m3 }
-}
-"
-    ));
-}
-
-#[test]
-fn a_bracket_or_quote_that_is_missing_hides_nothing_and_makes_no_other_error() {
+fn a_missing_bracket_or_quote_is_the_only_error() {
     let specs = [
         "variable \"m\" {\n  type = map(object({\n    ip = string\n  })\n  default = {}\n}\n",
         "locals {\n  m = [\n    { name = \"m1\" },\n    { name = \"m2\",\n    { name = \"m3\" },\n  ]\n}\n",
@@ -89,8 +53,7 @@ fn what_is_misspelt_is_read_as_what_is_meant() {
 
 #[test]
 fn names_that_are_nearly_right() {
-    let uses =
-        ["locals.ip", "vars.ip", "variable.ip", "loca.ip", "Local.ip", "db1.example.com", "data.ip", "local.", "True"];
+    let uses = ["locals.ip", "vars.ip", "variable.ip", "loca.ip", "Local.ip", "db1.example.com", "data.ip", "True"];
     let specs = uses.iter().enumerate().map(|(at, name)| format!("  m{at} = {name}\n")).collect::<String>();
     assert_snapshot!(errors(&format!("variable \"ip\" {{ default = 1 }}\nlocals {{\n  ip = 1\n{specs}}}\n")));
 }
@@ -106,7 +69,7 @@ fn a_merge_that_nobody_has_ended() {
 #[test]
 fn blocks_without_a_proper_label_are_read_as_well() {
     assert_snapshot!(errors(
-        "cluster \"etcd-${var.env}\" {
+        "cluster \"etcd\" {
   version = \"3.5\"
   connection {
     type = \"ssh\"
@@ -157,47 +120,6 @@ fn texts_for_people_have_lines() {
     assert!(format!("{:?}", cluster.members[0].connection).contains("\"/home/ann/.ssh/id\""));
 }
 
-/// What is written as in other languages is told once, and read as it was meant.
-#[test]
-fn habits_of_other_languages() {
-    assert_snapshot!(errors(
-        "cluster 'prod' {
-  version = “3.5”
-  member 'm1' { adress = '10.0.0.1' }
-  member = \"m2\" {
-    address  = http://10.0.0.2:2380
-    peer_url = ${var.url}
-  }
-  member \"m3\" { address = {{ host3 }} }
-  member \"m4\" { address = local.hosts[2] }
-  backup {
-    to = ~/backups
-  }
-}
-locals {
-  hosts = [
-    '10.0.0.1',
-    \"10.0.0.2,
-    10.0.0.3\",
-    http://10.0.0.4,
-  ]
-  dirs = [/var/lib/etcd, /srv/etcd ]
-  some = [for h in local.dirs : h if h = \"/srv\"]
-}
-locals {
-  one = var.n = 3 ? \"a\" : \"b\"
-}
-variable \"n\" {
-  default = 3
-  validation {
-    condition     = var.n = 3 || var.n == 5
-    error_message = \"No.\"
-  }
-}
-"
-    ));
-}
-
 #[test]
 fn a_file_that_only_terraform_reads() {
     let spec = "variable \"n\" {\n  default = 2\n}\nlocals {\n  x = var.n\n}\n";
@@ -235,7 +157,7 @@ fn what_is_copied_with_the_marks_around_it() {
     let told =
         Fixture::new("```hcl\ncluster \"p\" {\n  version = \"3.5.33\"\n  member \"m1\" { address = \"a\" }\n}\n```\n")
             .errors();
-    assert_eq!(told.iter().map(|error| error.summary.as_str()).collect::<Vec<_>>(), ["Line of Markdown"; 2]);
+    assert_eq!(told.iter().map(|error| error.summary.as_str()).collect::<Vec<_>>(), ["Line of Markdown"]);
 }
 
 #[test]
@@ -252,8 +174,6 @@ cluster \"p\" {
   version  = var.v
   data-dir = \"/var/lib/etcd\"
   settings = {
-    --heartbeat-interval=\"x\"
-    --client-cert-auth
     ETCD_DATA_DIR = \"/x\"
   }
   connection \"ssh\" {
@@ -286,47 +206,16 @@ cluster \"p\" {\n  version = \"3.5.33\"\n  member \"m1\" { address = \"10.0.0.1\
 }
 
 #[test]
-fn what_is_laid_out_as_elsewhere_is_read_as_it_was_meant() {
-    assert_snapshot!(errors(
-        "variable \"new\" { default = true }
-variable \"ips\" { default = [\"10.0.0.1\"] }
-locals {
-  sum = 1 +
-    2
-  ports = { client = 2_379 }
-  by_name = [for i, ip in var.ips : \"m${i}\" => ip]
-  right = { a = var.new ? 1 : 2 }
-}
-cluster \"p\" {
-  version = var.new
-    ? \"3.5.33\"
-    : \"3.5\"
-  ...
-  settings = { heartbeat-interval = local.sum + \"x\" }
-  rollout { slo { max_stall = \"2\" } }
-  connection \"ssh\" { host = \"root@10.0.0.1:2222\" }
-  member \"m1\" { address = 10.0.0.300:2379 }
-  member \"m2\" { address = http://10.0.0.2:2379 }
-  member \"m3\" {
-    address = <your-ip>
-    unit    = regex(\"^\\d$\", \"1\")
-  }
-}
-"
-    ));
-}
-
-#[test]
 fn what_is_wrong_in_one_place_makes_no_clash_in_another() {
     assert_snapshot!(errors(
         "variable \"hosts\" {
-  default = [\"10.0.0.11\", \"10.0.0.12\"]]
+  default = [\"10.0.0.11\", \"10.0.0.12\"]
 }
 cluster \"p\" {
   version = \"3.5.9\"
   runtime \"process\" { dir = \"/srv/q\" }
   release {
-    url = https://mirror.example/etcd-v${version}-${os}-${arch}.tar.gz
+    url = \"https://mirror.example/etcd-v${version}-${os}-${arch}.tar.gz\"
   }
   member \"m1\" {
     address    = \"127.0.0.1\"
@@ -397,15 +286,6 @@ locals {
     ));
 }
 
-/// A typographic quote has three bytes, and the plain one in its place is the last or the first of them.
-#[test]
-fn names_in_typographic_quotes_are_told_without_harm() {
-    let spec = "variable \"x\" {\n  default = “${var.y}”\n}\ncluster \"p\" {\n  version = “${foo}”\n  member \"m\" { address = “${self.x}-é” }\n}\n\
-                locals {\n  a = [“é${b}”, “c”]\n  d = “${e.f}”\n}\n";
-    let told = Fixture::new(spec).file("v.auto.hclvars", "x = “${var.y}”\n").errors();
-    assert!(told.len() > 8 && told.iter().any(|error| error.detail.contains("\"foo\"")), "{told:?}");
-}
-
 #[test]
 fn names_that_belong_elsewhere_in_a_cluster() {
     let specs = [
@@ -424,4 +304,42 @@ fn values_of_variables_that_are_not_declared_are_not_shown() {
     let loaded = Fixture::new(spec).file("s.auto.hclvars", "db_password = \"SuperSecret1\"\n").load().unwrap();
     assert_eq!(loaded.warnings.len(), 1);
     assert!(!format!("{:?}", loaded.warnings).contains("SuperSecret1"));
+}
+
+#[test]
+fn a_syntax_error_is_reported_once_with_its_location() {
+    let lines = [
+        r#"a = ["x" "y"]"#,
+        "a = [1, , 3]",
+        "a = max(1 2)",
+        "a = { client = 2379 peer = 2380 }",
+        "a = { peer 2380 }",
+        "a =",
+        "a = foo bar",
+        "a = 100ms",
+        "a = 2_379",
+        "a = 'x'",
+        "a = “é${b}”",
+        "a = http://10.0.0.2:2380",
+        "a = /var/lib/etcd",
+        "a = ~/backups",
+        "a = ${var.url}",
+        "a = {{ host }}",
+        "a = <your-ip>",
+        "a = var.",
+        "a = 1 +\n    2",
+        r#"a = var.n = 3 ? "x" : "y""#,
+        r#"a = [for i, ip in var.ips : "m${i}" => ip]"#,
+        r#"a = regex("^\d$", "1")"#,
+        r#"a: "x""#,
+        "rollout { slo { max_stall = 2 } }",
+        "member \"m-${var.env}\" {}",
+        "member \"m\"\n  {}",
+    ];
+    let reported = lines.map(|line| {
+        let spec = format!("locals {{\n  {line}\n  b = var.nope\n}}\n");
+        assert_eq!(Fixture::new(&spec).errors().len(), 1, "{line}");
+        errors(&spec).replace("locals {\n", "").replace("  b = var.nope\n}\n", "")
+    });
+    assert_snapshot!(reported.concat());
 }
