@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::fs::{File, Metadata};
-use std::io::{self, Read as _, Write as _};
+use std::io::{self, Read as _};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -12,6 +12,7 @@ use std::time::{Duration, SystemTime};
 use serde::{Deserialize, Serialize};
 use sha2::Digest as _;
 
+use crate::atomic_file::{self, Kind};
 use crate::units::Sha256;
 
 /// Device, inode, size, and the times of content and of anything, as seconds and nanoseconds.
@@ -85,10 +86,7 @@ impl Digests {
         let files = known.files.iter().map(|(path, (print, digest))| (path.clone(), *print, *digest)).collect();
         drop(known);
         let write = || -> io::Result<()> {
-            let mut file = tempfile::Builder::new().prefix(KEPT).suffix(".part").tempfile_in(cache)?;
-            file.write_all(&serde_json::to_vec(&Record { form: FORM, files })?)?;
-            file.persist(cache.join(KEPT)).map_err(|error| error.error)?;
-            Ok(())
+            atomic_file::write(&cache.join(KEPT), &serde_json::to_vec(&Record { form: FORM, files })?, Kind::Cache)
         };
         if let Err(error) = write() {
             tracing::debug!(%error, "digests are not kept");

@@ -4,10 +4,9 @@
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 
-use tokio::io::AsyncWriteExt as _;
-
-use super::assemble::Assembled;
 use super::{BackupError, folder};
+use super::assemble::Assembled;
+use crate::atomic_file::{self, Kind};
 
 const FILE: &str = "set.json";
 /// Most bytes of a list that are read.
@@ -26,14 +25,10 @@ pub fn begin(dir: &Path, run: &str) -> Result<PathBuf, BackupError> {
 /// Written last: where it is, the set is whole.
 pub async fn save(dir: &Path, run: &str, set: &[Assembled]) -> Result<(), BackupError> {
     let place = of_run(dir, run)?;
-    let (path, part) = (place.join(FILE), place.join("set.part"));
+    let path = place.join(FILE);
     let wrong = |error: std::io::Error| BackupError::file(&path, &error);
     let text = serde_json::to_vec_pretty(set).map_err(|error| wrong(error.into()))?;
-    let mut file = folder::create_file(&part).await?;
-    file.write_all(&text).await.map_err(wrong)?;
-    file.sync_all().await.map_err(wrong)?;
-    std::fs::rename(&part, &path).map_err(wrong)?;
-    folder::sync_dir(&place)
+    atomic_file::write(&path, &text, Kind::Private).map_err(wrong)
 }
 
 /// The whole set of a run, if it is there.

@@ -11,7 +11,7 @@ use super::context::{Context, Format};
 use super::exit::Exit;
 use super::failure::Failure;
 use super::session::{self, Signals};
-use super::whole_file;
+use crate::atomic_file::{self, Kind};
 use crate::session::CommandRule;
 use crate::spec::cluster_names;
 use crate::units::Span;
@@ -128,7 +128,7 @@ fn tell(args: &DriftArgs, context: &Context, last: &Last, problems: &[Trouble]) 
 }
 
 fn write(path: &Path, text: &str) -> Result<(), Failure> {
-    whole_file::replace(path, text).map_err(|why| Failure::Ruled {
+    atomic_file::write(path, text.as_bytes(), Kind::Public).map_err(|why| Failure::Ruled {
         rule: CommandRule::FileUsable,
         message: format!("{}: cannot be written: {why}", path.display()),
         todo: vec!["name a file in a folder that can be written to".to_owned()],

@@ -1,7 +1,7 @@
 //! `quorate fmt`: brings specs into the usual form.
 
 use std::collections::BTreeSet;
-use std::io::{Read as _, Write as _};
+use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
 use super::args::FmtArgs;
@@ -9,6 +9,7 @@ use super::context::Screen;
 use super::exit::Exit;
 use super::failure::Failure;
 use super::specs;
+use crate::atomic_file::{self, Kind};
 use crate::session::CommandRule;
 use crate::units::{Bytes, has_extension};
 use crate::view::{changed_file_text, diff_text};
@@ -84,7 +85,7 @@ fn format_file(path: &Path, args: &FmtArgs, screen: &Screen) -> Result<Formatted
         return Ok(Formatted::Already);
     }
     if !args.check && args.write {
-        replace(path, &formatted)
+        atomic_file::write(path, formatted.as_bytes(), Kind::Existing)
             .map_err(|error| Failure::ruled(CommandRule::FileUsable, format!("{name}: cannot be written: {error}")))?;
     }
     if args.list {
@@ -107,18 +108,6 @@ fn read(source: impl std::io::Read, name: &str) -> Result<String, Failure> {
         return Err(wrong(format!("larger than {LARGEST_FILE}: not a spec")));
     }
     specs::text_of(name, bytes)
-}
-
-/// As a whole or not at all; a link stays a link, the mode stays as it is.
-fn replace(path: &Path, text: &str) -> std::io::Result<()> {
-    let path = path.canonicalize()?;
-    let folder = path.parent().unwrap_or(Path::new("/"));
-    let mut file = tempfile::Builder::new().prefix(".quorate-fmt-").tempfile_in(folder)?;
-    file.write_all(text.as_bytes())?;
-    file.as_file().set_permissions(path.metadata()?.permissions())?;
-    file.as_file().sync_all()?;
-    file.persist(&path).map_err(|error| error.error)?;
-    Ok(())
 }
 
 /// Files that are named are taken as they are; of folders, those with the endings of specs, not hidden ones.

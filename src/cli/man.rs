@@ -11,7 +11,8 @@ use super::context::Screen;
 use super::examples::{self, Example};
 use super::exit::{self, Exit};
 use super::failure::Failure;
-use super::{typed, whole_file};
+use super::typed;
+use crate::atomic_file::{self, Kind};
 use crate::session::CommandRule;
 use crate::view::changed_file_text;
 
@@ -51,7 +52,8 @@ fn write_all(pages: &[Page], folder: &Path) -> Result<(), String> {
     std::fs::create_dir_all(folder).map_err(|error| error.to_string())?;
     for page in pages {
         let name = page.file_name();
-        whole_file::replace(&folder.join(&name), &page.text).map_err(|error| format!("{name}: {error}"))?;
+        atomic_file::write(&folder.join(&name), page.text.as_bytes(), Kind::Public)
+            .map_err(|error| format!("{name}: {error}"))?;
     }
     Ok(())
 }

@@ -39,7 +39,6 @@ mod validate;
 mod values;
 mod var_flag;
 mod version;
-mod whole_file;
 
 use std::ffi::OsString;
 use std::process::ExitCode;

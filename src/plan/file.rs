@@ -3,7 +3,7 @@
 //! The file is one JSON object: what it is, its format, the digest of the plan, the plan. A file in any other shape
 //! is refused, and each wrong shape has its own message, because each has its own fix.
 
-use std::io::{Read as _, Write as _};
+use std::io::Read as _;
 use std::os::unix::fs::FileTypeExt as _;
 use std::path::{Path, PathBuf};
 
@@ -11,6 +11,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::model::{PLAN_FORMAT, Plan};
+use crate::atomic_file::{self, Kind};
 use crate::units::{Bytes, Sha256};
 
 /// What stands in `type`.
@@ -128,7 +129,8 @@ pub fn check_place(path: &Path) -> Result<(), PlanFileError> {
 /// Writes any file as a plan is saved: whole or not at all, for its owner alone, through a link, never in place of a device.
 pub fn write(bytes: &[u8], path: &Path) -> Result<(), PlanFileError> {
     let target = target(path)?;
-    write_whole(&target, bytes).map_err(|source| PlanFileError::Write { path: path.to_owned(), source })
+    atomic_file::write(&target, bytes, Kind::Private)
+        .map_err(|source| PlanFileError::Write { path: path.to_owned(), source })
 }
 
 /// The file that is written, or replaced.
@@ -152,16 +154,6 @@ fn target(path: &Path) -> Result<PathBuf, PlanFileError> {
         "a socket"
     };
     Err(PlanFileError::NotAFile { path: path.to_owned(), what })
-}
-
-fn write_whole(path: &Path, bytes: &[u8]) -> std::io::Result<()> {
-    let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    // Mode 0600 from the start; removed again when anything below fails.
-    let mut file = tempfile::Builder::new().prefix(".quorate-part-").tempfile_in(folder)?;
-    file.write_all(bytes)?;
-    file.as_file().sync_all()?;
-    file.persist(path).map_err(|error| error.error)?;
-    std::fs::File::open(folder)?.sync_all()
 }
 
 /// Reads a saved plan, and checks that it is the one that was saved.

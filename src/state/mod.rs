@@ -9,8 +9,8 @@ mod lock;
 mod runs;
 
 use std::fs;
-use std::io::{self, Read as _, Write as _};
-use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
+use std::io::{self, Read as _};
+use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 
 use time::format_description::BorrowedFormatItem;
@@ -22,6 +22,7 @@ pub use journal_file::{JournalFile, ReadBack, read_journal};
 pub use lock::{LockSeen, StateLock};
 pub use runs::{RunHead, StoredRun, ids_in};
 
+use crate::atomic_file::{self, Kind};
 use crate::plan::model::Plan;
 use crate::units::ClusterName;
 
@@ -138,10 +139,7 @@ impl State {
     fn note(&self, name: &str, text: &[u8]) {
         let keep = || -> io::Result<()> {
             private_dir(&self.dir)?;
-            let mut file = tempfile::Builder::new().prefix(name).suffix(".part").tempfile_in(&self.dir)?;
-            file.write_all(text)?;
-            file.persist(self.dir.join(name)).map_err(|error| error.error)?;
-            Ok(())
+            atomic_file::write(&self.dir.join(name), text, Kind::Cache)
         };
         if let Err(error) = keep() {
             tracing::debug!(%error, name, "a note is not kept");
@@ -252,18 +250,7 @@ fn private_dir(dir: &Path) -> io::Result<()> {
 
 /// Writes a file whole, 0600, by way of a part file and a rename.
 pub fn write_private(path: &Path, content: &[u8]) -> Result<(), StateError> {
-    let part = path.with_extension("part");
-    let write = || -> io::Result<()> {
-        let mut file = fs::OpenOptions::new().create(true).truncate(true).write(true).mode(0o600).open(&part)?;
-        file.write_all(content)?;
-        file.sync_all()?;
-        fs::rename(&part, path)?;
-        path.parent().map_or(Ok(()), sync_names)
-    };
-    write().map_err(|error| {
-        let _ = fs::remove_file(&part);
-        StateError::io(path, "cannot be written")(error)
-    })
+    atomic_file::write(path, content, Kind::Private).map_err(StateError::io(path, "cannot be written"))
 }
 
 /// Puts the names in a folder on the disk: after a loss of power, a file that is there and has no name is lost.
