@@ -4,8 +4,8 @@
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 
-use super::{BackupError, folder};
 use super::assemble::Assembled;
+use super::{BackupError, folder};
 use crate::atomic_file::{self, Kind};
 
 const FILE: &str = "set.json";

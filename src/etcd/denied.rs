@@ -174,7 +174,6 @@ mod tests {
         by_v3(&endpoint(user, certificate), "Range", denial, said).to_string()
     }
 
-    // faults: E10
     #[test]
     fn who_is_denied_is_named_as_the_member_sees_it() {
         let said = "etcdserver: permission denied";

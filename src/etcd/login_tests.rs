@@ -157,7 +157,6 @@ async fn denied(script: &Script) -> (Denial, String) {
     (denial, text)
 }
 
-// faults: E10
 #[tokio::test]
 async fn one_login_serves_all_requests_also_those_at_once() {
     let script = Script::begin(Kind::On, Some(PASSWORD)).await;
@@ -178,7 +177,6 @@ async fn one_login_serves_all_requests_also_those_at_once() {
     assert_eq!(script.counted(), (2, calls + 2), "a token is of no use on another connection");
 }
 
-// faults: E10
 #[tokio::test]
 async fn a_token_that_has_run_out_is_followed_by_one_more_login() {
     let script = Script::begin(Kind::On, Some(PASSWORD)).await;
@@ -197,7 +195,6 @@ async fn a_member_that_takes_no_token_is_asked_twice_and_not_for_ever() {
     assert_eq!(script.counted(), (1, 2));
 }
 
-// faults: E10
 #[tokio::test]
 async fn a_wrong_password_is_told_as_such_and_not_shown() {
     let script = Script::begin(Kind::On, Some("something else")).await;
@@ -208,7 +205,6 @@ async fn a_wrong_password_is_told_as_such_and_not_shown() {
     assert_eq!(script.counted(), (1, 1));
 }
 
-// faults: E10
 #[tokio::test]
 async fn a_user_without_the_right_is_told_which_one_is_missing() {
     let script = Script::begin(Kind::Strict, Some(PASSWORD)).await;
@@ -219,7 +215,6 @@ async fn a_user_without_the_right_is_told_which_one_is_missing() {
     assert_eq!(script.counted(), (1, 2), "another login would change nothing");
 }
 
-// faults: E10
 #[tokio::test]
 async fn a_client_without_a_user_is_told_to_have_one() {
     let script = Script::begin(Kind::On, None).await;
@@ -276,7 +271,6 @@ async fn v2_member(books: Arc<Mutex<Vec<Option<String>>>>) -> u16 {
     .await
 }
 
-// faults: E10
 #[tokio::test]
 async fn the_v2_api_gets_the_password_once_it_has_asked_for_it() {
     let books = Arc::new(Mutex::new(Vec::new()));

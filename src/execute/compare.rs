@@ -130,7 +130,6 @@ fn list(answers: &[(&MemberName, HashKv)]) -> String {
 mod tests {
     use super::*;
 
-    // faults: E11
     #[test]
     fn equal_hashes_are_equal_data_and_others_are_not() {
         let names: [MemberName; 3] = ["m1", "m2", "m3"].map(|name| name.parse().unwrap());

@@ -115,7 +115,6 @@ fn a_member_is_not_stopped_while_another_is_silent() {
     blames(&judged(Gate::AllHealthy { within: WITHIN }, &look), &["m3"]);
 }
 
-// faults: N6 E9
 #[test]
 fn a_member_that_lags_far_behind_does_not_count_for_quorum() {
     let mut look = look();
@@ -125,7 +124,6 @@ fn a_member_that_lags_far_behind_does_not_count_for_quorum() {
     blames(&judged(Gate::CaughtUp { member: name("m3"), entries: RaftIndex(500), within: WITHIN }, &look), &["m3"]);
 }
 
-// faults: E9
 #[test]
 fn the_applied_index_counts_where_it_is_known() {
     let mut look = look();
@@ -133,7 +131,6 @@ fn the_applied_index_counts_where_it_is_known() {
     assert!(!judged(Gate::CaughtUp { member: name("m1"), entries: RaftIndex(500), within: WITHIN }, &look).holds());
 }
 
-// faults: E8
 #[test]
 fn a_learner_is_no_voter() {
     let mut look = look();
@@ -144,7 +141,6 @@ fn a_learner_is_no_voter() {
     assert!(!judged(Gate::QuorumWithout { member: name("m1"), within: WITHIN }, &look).holds());
 }
 
-// faults: N6 E6
 #[test]
 fn two_leaders_or_none_are_not_one() {
     let mut look = look();
@@ -208,7 +204,6 @@ fn there_is_a_way_back_only_while_the_cluster_version_is_known_to_be_the_old_one
     assert!(way_back_of_m1(&look).unwrap().contains("has moved to 3.2"));
 }
 
-// faults: E6
 #[test]
 fn an_alarm_is_the_fault_of_the_member_it_is_about() {
     let mut look = look();
@@ -243,7 +238,6 @@ fn a_restored_cluster_may_be_full_and_nothing_else() {
     blames(&judged(Gate::AllServe { within: WITHIN }, &sick), &["m2"]);
 }
 
-// faults: E7
 #[test]
 fn a_changed_member_list_is_told_with_the_difference() {
     let mut look = look();
@@ -293,7 +287,6 @@ fn a_process_that_is_gone_is_not_waited_for() {
     assert!(judged(gate, &look).hopeless);
 }
 
-// faults: E14
 #[test]
 fn the_cluster_version_has_to_move_on_every_member() {
     let mut look = look();

@@ -191,7 +191,6 @@ mod tests {
         assert_eq!(told, [(one.as_str(), 3), (old[0], 2), ("another", 1)]);
     }
 
-    // faults: E14
     #[test]
     fn who_does_not_tell_its_version_is_named_by_the_newest_line() {
         let listed = ListedMember {

@@ -62,7 +62,6 @@ fn another_member_that_dies_during_the_soak_is_waited_for_as_long_as_its_gate_sa
 }
 
 /// A member whose connection flaps makes the others vote anew each time: between two of these everybody is healthy.
-// faults: E6
 #[test]
 fn elections_without_end_fail_the_soak_and_one_begins_it_anew() {
     let with_term = |term| Judgement { term: Some(RaftTerm(term)), ..soaking() };
@@ -85,7 +84,6 @@ fn elections_without_end_fail_the_soak_and_one_begins_it_anew() {
     assert!(!has_failed(&wait.take(with_term(20), true, seconds(21))));
 }
 
-// faults: H5
 #[test]
 fn while_the_member_in_hand_starts_only_its_start_is_timed() {
     let mut wait = Wait::new(&gates(), seconds(0));
@@ -98,7 +96,6 @@ fn while_the_member_in_hand_starts_only_its_start_is_timed() {
     assert!(has_failed(&wait.take(unmet(&[HEALTHY], "m1"), true, seconds(609))));
 }
 
-// faults: E2
 #[test]
 fn a_member_that_does_not_come_up_fails_at_its_own_bound() {
     let mut wait = Wait::new(&gates(), seconds(0));
@@ -108,7 +105,6 @@ fn a_member_that_does_not_come_up_fails_at_its_own_bound() {
     assert!(has_failed(&wait.take(unmet(&[START], "m1"), true, seconds(601))));
 }
 
-// faults: C5
 #[test]
 fn what_was_seen_before_the_controller_stood_still_fails_no_wait() {
     let mut wait = Wait::new(&gates(), seconds(0));

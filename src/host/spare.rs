@@ -325,7 +325,6 @@ mod tests {
         assert_eq!(waiting(&host).await, first);
     }
 
-    // faults: N1
     #[tokio::test]
     async fn a_session_that_ends_or_hangs_in_a_script_is_replaced() {
         let Some(sshd) = Sshd::start("") else { return };

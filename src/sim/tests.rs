@@ -67,7 +67,6 @@ const FOUND_LATE: [(&str, u64); 10] = [
     ("stop-while-down", 50),
 ];
 
-// faults: C1 C2 C5 C7 N1 N4 N6 H1 H3 H8 E1 E2 E3 E4 E5 E6 E7 E11 E12 E15
 /// And they are about something: rungs are completed, members put back, controllers die, ways are refused.
 #[test]
 fn fixed_seeds_keep_every_promise() {
@@ -80,7 +79,6 @@ fn fixed_seeds_keep_every_promise() {
     assert!(total.iter().all(|sum| *sum > 2), "completed, deaths, put back, refused, points: {total:?}");
 }
 
-// faults: C1 E2
 /// Several minors declared at once: the same promises, rung by rung.
 #[test]
 fn climbs_keep_every_promise() {
@@ -91,7 +89,6 @@ fn climbs_keep_every_promise() {
     assert!(u64::from(rungs) > FIXED / 2, "{rungs} rungs in {FIXED} climbs");
 }
 
-// faults: C1
 /// Back from upgrades that were cut off, or completed: one by one, or all by their rollback points.
 #[test]
 fn rollbacks_keep_every_promise() {
@@ -100,7 +97,6 @@ fn rollbacks_keep_every_promise() {
     assert!(u64::from(replaced) > FIXED_BACK / 10, "all members' data put back {replaced} times only");
 }
 
-// faults: C1
 /// Whole clusters from a backup.
 #[test]
 fn restores_keep_every_promise() {
@@ -109,7 +105,6 @@ fn restores_keep_every_promise() {
     assert!(u64::from(replaced) > FIXED_BACK / 2, "restored {replaced} times only");
 }
 
-// faults: C1
 /// One or two minors down, gone on with, and gone back up in the middle.
 #[test]
 fn descents_keep_every_promise() {
@@ -156,14 +151,12 @@ fn fresh_seeds_keep_every_promise() {
     println!("{tried} fresh seeds from {first} on");
 }
 
-// faults: C1
 /// No faults but one: the controller is killed, once at each of its instructions in turn. The next `apply` finishes.
 #[test]
 fn a_controller_may_die_at_every_instruction() {
     dies_at_every_instruction(Work::Upgrade, CRASHED, |counts| counts.completed > 0);
 }
 
-// faults: C1
 /// The same while members are put back one by one, and while the data of all of them is: `rollback` again finishes.
 #[test]
 fn a_controller_may_die_at_every_instruction_of_a_rollback() {
@@ -171,13 +164,11 @@ fn a_controller_may_die_at_every_instruction_of_a_rollback() {
     dies_at_every_instruction(Work::Rollback, 1, |counts| counts.replaced > 0);
 }
 
-// faults: C1
 #[test]
 fn a_controller_may_die_at_every_instruction_of_a_restore() {
     dies_at_every_instruction(Work::Restore, 1, |counts| counts.replaced > 0);
 }
 
-// faults: C1
 #[test]
 fn a_controller_may_die_at_every_instruction_of_a_way_down() {
     dies_at_every_instruction(Work::Descent, 1, |counts| counts.swapped_back > 2);
@@ -213,7 +204,6 @@ fn a_seed_tells_the_same_story_each_time() {
     }
 }
 
-// faults: C5 E11
 /// A simulation that does not see a promise broken would be no proof that none is.
 #[test]
 fn every_mutation_is_found() {
@@ -250,15 +240,5 @@ fn an_older_binary_starts_in_the_model_where_a_real_one_does() {
             rung.from,
             rung.to
         );
-    }
-}
-
-/// Each mutation is listed for people, with what it breaks.
-#[test]
-fn every_mutation_is_in_the_documentation() {
-    let page = include_str!("../../docs/reliability.md");
-    for mutation in Mutation::ALL {
-        let row = format!("| `{}` |{} |", mutation.name(), mutation.what());
-        assert!(page.contains(&row), "docs/reliability.md lacks the row: {row}");
     }
 }

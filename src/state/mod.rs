@@ -272,7 +272,6 @@ mod tests {
         assert_eq!(time_of_id(&at(999)), Some(time::macros::datetime!(2026-11-30 21:23:55.999 UTC)));
     }
 
-    // faults: C6
     #[test]
     fn runs_follow_each_other_by_their_ids_also_when_the_clock_goes_back() {
         let dir = tempfile::tempdir().unwrap();

@@ -290,7 +290,6 @@ mod tests {
         }
     }
 
-    // faults: C8
     #[test]
     fn a_copied_run_directory_is_refused_with_the_place() {
         let (dir, state) = state_with(&["r1"]);
@@ -328,7 +327,6 @@ mod tests {
         assert_eq!(state.logs("r1"), None);
     }
 
-    // faults: C8
     #[test]
     fn torn_tails_are_cut_off_and_the_rest_stays() {
         let (dir, state) = state_with(&["r1", "r2"]);

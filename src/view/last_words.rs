@@ -149,7 +149,6 @@ mod tests {
     use crate::plan::model::Step;
     use crate::view::fixtures::upgrade;
 
-    // faults: C2
     #[test]
     fn each_member_is_told_in_the_state_it_was_left_in() {
         let plan = upgrade();

@@ -434,7 +434,6 @@ mod tests {
         }
     }
 
-    // faults: C3
     #[test]
     fn live_lines_fit_the_terminal() {
         let terminal = Terminal::new(Size { columns: 40, rows: 24 });
@@ -447,7 +446,6 @@ mod tests {
         );
     }
 
-    // faults: C3
     #[test]
     fn a_terminal_that_is_gone_does_not_stop_the_work() {
         let terminal = Terminal::new(USUAL);

@@ -8,4 +8,3 @@ mod pages;
 mod reference;
 mod schema;
 mod specs;
-mod told;

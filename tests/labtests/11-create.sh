@@ -24,7 +24,6 @@ not_created() {
   done
 }
 
-# faults: N3 H7
 something_is_there() {
   # Made while all hosts are empty.
   run_expect 0 quorate plan -out="$WORK/new.plan" -var release=3.1.20

@@ -30,7 +30,6 @@ apply 3.2.32
 run_expect 1 quorate rollback -auto-approve -var release=3.2.32
 assert_contains "$OUT" " rollback -var release=3.2.32 -points -to=3.1.20"
 
-# faults: C1
 say "killed when h1 has its old data again"
 in_background rollback -points -auto-approve -var release=3.2.32
 journal_reaches "$RUN" 1 "$(entry_of outcome replace-binary)"
@@ -39,7 +38,6 @@ wait "$RUN" 2>/dev/null || true
 run_expect 1 quorate plan -var release=3.2.32
 assert_contains "$OUT$ERR" replacement-under-way
 
-# faults: H3
 say "h1 is powered off and on"
 "$TESTS/lab/power" h1 cycle
 # It finds no quorum, so it never says that it serves.

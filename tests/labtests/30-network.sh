@@ -37,7 +37,6 @@ said_by_plan() {
   for word in "$@"; do assert_contains "$OUT$ERR" "$word"; done
 }
 
-# faults: N3 N5
 unreachable() {
   # Its sshd answers, its etcd does not.
   on_host h2 'systemctl kill --signal=STOP etcd.service'
@@ -68,7 +67,6 @@ refused_account() {
   said_by_plan host-reachable "$word"
 }
 
-# faults: N8
 accounts() {
   local jump=$WORK/jump_config
   refused_account "sudo wants a password" 'user = "asksudo"' 'become = "sudo"'
@@ -99,7 +97,6 @@ accounts() {
   mend
 }
 
-# faults: N9
 noise() {
   on_host "$1" 'echo "Banner /etc/motd.noise" >>/etc/ssh/sshd_config.d/faults.conf
     printf "WARNING: authorized use only\n{\"format\": 1}\n" >/etc/motd.noise
@@ -111,7 +108,6 @@ is_noisy() { assert_contains "$("$TESTS/lab/exec" "$1" true 2>/dev/null)" "hello
 # What this test itself asks hosts is asked without the noise.
 on_host() { "$TESTS/lab/exec" "$@" 2>/dev/null | sed '/^hello from bashrc$/d'; }
 
-# faults: N6
 cut_off_from_peers() {
   # While the plan is made.
   cut ip saddr 10.77.0.13
@@ -138,7 +134,6 @@ cut_off_from_peers() {
 }
 no_leader() { on_host "$1" "curl -sS -m 2 http://127.0.0.1:2379/metrics" | grep -E '^etcd_server_has_leader 0'; }
 
-# faults: E14
 version_that_does_not_move() {
   local first last address
   begin 3.2.32

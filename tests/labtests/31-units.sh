@@ -23,7 +23,6 @@ refused_on_host() {
   nothing_was_started "$*"
 }
 
-# faults: H7
 a_second_etcd() {
   on_host h2 'mkdir -p /opt/second /srv/second && cp /usr/bin/etcd /opt/second/etcd &&
     systemd-run --quiet --unit=second.service /opt/second/etcd --name second --data-dir /srv/second \
@@ -40,7 +39,6 @@ what_is_second() {
     curl -fsS -m 2 http://127.0.0.1:12379/v2/keys/whose'
 }
 
-# faults: H2 H6
 as_others_made_them() {
   # A link; and a drop-in with a variable of its own.
   on_host h1 'mkdir -p /opt/etcd-3.1.20 /etc/systemd/system/etcd.service.d && mv /usr/bin/etcd /opt/etcd-3.1.20/etcd &&
@@ -62,7 +60,6 @@ as_others_made_them() {
   nothing_left 3.1.20
 }
 
-# faults: H2 H6
 refusals() {
   on_host h1 "mkdir -p $store && mount -t tmpfs -o noexec,mode=755 none $store"
   refused_on_host h1 noexec
@@ -88,7 +85,6 @@ hungry_release() {
   BAD_REAL=$WORK/real/etcd bad_release "$WORK/hungry" EVERYWHERE=0 HANGS=1 EATS=900 'WHERE="/var/lib/etcd"'
 }
 
-# faults: H4
 out_of_memory() {
   local host
   for host in h1 h2 h3; do
@@ -108,7 +104,6 @@ out_of_memory() {
   wait_for 30 "all are healthy" all_healthy
 }
 
-# faults: H6
 a_start_that_fails() {
   local host host_down
   for host in h1 h2 h3; do
@@ -134,7 +129,6 @@ a_start_that_fails() {
   fi
 }
 
-# faults: H2 H6 H7
 as_they_were() {
   local host
   assert_contains "$APPLIED" "belongs to the package etcd-of-ours"

@@ -13,7 +13,6 @@ is_healthy() { "${IN_NET[@]}" curl -fsS -m 2 "http://10.77.0.1${1#h}:2379/health
 all_healthy() { is_healthy h1 && is_healthy h2 && is_healthy h3; }
 version_of() { "${IN_NET[@]}" curl -fsS -m 2 "http://10.77.0.1${1#h}:2379/version" | text_field etcdserver; }
 
-# faults: H3
 # loses_power ENTRY EFFECT: at that line of the journal, the host of the member in hand.
 loses_power() {
   local host status=0
@@ -31,7 +30,6 @@ loses_power() {
   echo "note: power lost at $1 $2 on $host: apply ended with $status; then $(for h in h1 h2 h3; do version_of $h; done | xargs)"
 }
 
-# faults: H3
 not_enabled() {
   on_host h3 'systemctl --quiet disable etcd.service'
   run_expect 2 quorate plan -detailed-exitcode -var release=3.2.32

@@ -9,7 +9,6 @@
 
 config=/etc/etcd/etcd.yml
 
-# faults: H6
 other_data() {
   each_lab_host moves_its_data
   refused 3.2.32 data-at-next-start "h1 writes to /var/lib/etcd/member/" "$config would start it with data-dir /var/lib/other"
@@ -22,7 +21,6 @@ other_data() {
 moves_its_data() { on_host "$1" "cp -a /var/lib/etcd /var/lib/other && sed -i s,/var/lib/etcd,/var/lib/other, $config"; }
 names_its_data_by_a_link() { on_host "$1" 'rm -r /var/lib/other && ln -s etcd /var/lib/other'; }
 
-# faults: H2
 not_permitted() {
   run_expect 0 quorate plan -var release=3.2.32 "-out=$WORK/saved"
   on_host h2 "chown root $config && chmod 600 $config"

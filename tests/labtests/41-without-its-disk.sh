@@ -49,10 +49,8 @@ data=$(data_v2 "$url")
 apply 3.2.32
 backups=("$SPEC"/.quorate/backups/*/)
 
-# faults: H3
 say "a rollback"
 cut_off 3 replace-data rollback -points -auto-approve -var release=3.2.32
 
-# faults: E13
 say "a restore"
 cut_off 1 replace-data restore -auto-approve -var release=3.1.20 "${backups[0]%/}"

@@ -11,7 +11,6 @@ RANDOM=${QUORATE_SEED:=$RANDOM}
 echo "note: seed $QUORATE_SEED"
 stopped_one=$(entry_of outcome stop)
 
-# faults: C1
 # killed NUMBER [PATTERN]: kill -9, as soon as so many lines of the journal match. A run
 # that was quicker than that, which only random moments allow, has succeeded.
 killed() {
@@ -24,7 +23,6 @@ killed() {
   echo "killed after: $(tail -n 1 "$(journal)" | cut -c1-200)"
 }
 
-# faults: C2
 interrupted() {
   local member
   in_background apply -auto-approve -var release=3.2.32

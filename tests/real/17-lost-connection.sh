@@ -30,7 +30,6 @@ apply 3.1.20
 put_data_v3
 start_writer lost "$(endpoints)"
 
-# faults: N1
 say "cut while a member is put back"
 bad_release "$WORK/bad" EVERYWHERE=0 HANGS=0
 begin put-back -var release=3.2.32 -var "releases=$WORK/bad"
@@ -52,7 +51,6 @@ for member in m1 m2 m3; do
   assert_contains "$(curl -fsS -m 2 "$(endpoint "$member")/health")" true
 done
 
-# faults: N4
 say "a host that stays away while a member is down"
 begin copy-data-dir -var release=3.2.32
 "$TESTS/sshd/stop" "$WORK/sshd"

@@ -33,7 +33,6 @@ for answer in $'no\n' $'y\n' $'YES\n' $'\n' $'yes please\n' EOF; do
   untouched
 done
 
-# faults: C2
 say "Ctrl-C at the question"
 answered 130 SIGINT
 assert_contains "$OUT" "apply was interrupted before anything was changed"
@@ -50,7 +49,6 @@ say "where nothing is to do, nobody is asked"
 run_expect 125 "$TESTS/tools/on-a-terminal" $'no\n' "$QUORATE" -chdir="$SPEC" apply -var release=3.2.32
 assert_contains "$OUT" "No changes."
 
-# faults: C3
 say "without a terminal"
 run_expect 1 quorate apply -var release=3.2.32
 assert_contains "$ERR" "nobody can be asked"

@@ -34,7 +34,6 @@ use_other_state() {
 }
 from_other() { SPEC=$OTHER "$@"; }
 
-# faults: C7
 a_second_apply() {
   begin_apply 3.2.32
   refused_by_lock "the state is in use" "$(basename "$(dirname "$(journal)")")"
@@ -53,7 +52,6 @@ a_second_apply() {
   run_ended 137
 }
 
-# faults: C7
 after_kill() {
   local dead
   dead=$(basename "$(dirname "$(journal)")")
@@ -115,7 +113,6 @@ a_lost_lock() {
   all_answer
 }
 
-# faults: C3
 interrupted() {
   begin_apply "$1"
   until_a_stop
@@ -147,7 +144,6 @@ records_of_others
 interrupted 3.2.32 HUP 129
 a_lost_lock 3.2.32
 
-# faults: C3
 say "nobody reads"
 quorate apply -auto-approve -var release=3.2.32 2>&1 | head -n 1 >"$WORK/head"
 [[ ${PIPESTATUS[0]} == 0 ]] || fail "apply with its output closed"

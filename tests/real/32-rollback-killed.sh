@@ -53,7 +53,6 @@ finished() {
   no_notes
 }
 
-# faults: C1
 # turn NOTES PLACE...: see killed_at
 turn() {
   local notes=$1 stopped

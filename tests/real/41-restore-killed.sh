@@ -15,7 +15,6 @@
 RANDOM=${QUORATE_SEED:=$RANDOM}
 echo "note: seed $QUORATE_SEED"
 
-# faults: C1 E13
 # killed_at LINE VERSION: kill -9 once the journal has so many lines. True when it
 # was killed; false when the run was through before.
 killed_at() {

@@ -48,7 +48,6 @@ on_the_way_down() {
   nothing_left 3.6.14
 }
 
-# faults: H1
 # A disk that fills up once the restored data lies ready beside the members: nobody is left down.
 a_disk_that_fills_up() {
   local keys

@@ -28,7 +28,6 @@ halted_untouched() {
   untouched "$1"
 }
 
-# faults: E6
 # The quota is reached while binaries are laid ready.
 an_alarm() {
   local revision
@@ -50,7 +49,6 @@ an_alarm() {
 has_alarm() { etcdctl3 alarm list | grep NOSPACE; }
 disarmed() { etcdctl3 alarm disarm && ! has_alarm; }
 
-# faults: E7
 # Somebody adds a member, or changes a peer URL, before the first stop.
 changed_list() {
   local added id port
@@ -75,7 +73,6 @@ changed_list() {
 
 registered() { etcdctl3 member add m4 --peer-urls=http://127.0.0.1:9 2>>"$WORK/registering"; }
 
-# faults: E3
 # It serves, all is well, and then it dies.
 dies_in_the_soak() {
   local member others
@@ -92,7 +89,6 @@ dies_in_the_soak() {
   nothing_left 3.1.20
 }
 
-# faults: E5
 # Ours is down, and another one dies: ours comes up, nothing else is touched.
 another_dies() {
   local ours other
@@ -121,7 +117,6 @@ follower_but() {
   done
 }
 
-# faults: E12
 # The new process dies, and so is the way back: the run says what is where, and
 # what a person can do. Here the next apply does it. Begins with one member down.
 a_way_back_that_is_gone() {
@@ -141,7 +136,6 @@ a_way_back_that_is_gone() {
 }
 soaks_after_a_stop() { at outcome stop && tail -n 1 "$WORK/apply" | grep "soak: "; }
 
-# faults: H8
 # Somebody has put the new binary in place of the one that runs.
 replaced_by_somebody() {
   local last
@@ -155,7 +149,6 @@ replaced_by_somebody() {
   for member in m1 m2 m3; do assert_eq "$(version_of "$member")" 3.2.32 "version of $member"; done
 }
 
-# faults: E7
 # Somebody starts the next member on a release that is two minors ahead.
 started_ahead() {
   local next pid

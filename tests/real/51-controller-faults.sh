@@ -16,7 +16,6 @@ all_answer() {
 version_of() { curl -fsS -m 2 "$(endpoint "$1")/version" | text_field etcdserver; }
 version_counts() { for member in m1 m2 m3; do version_of "$member"; done | sort | uniq -c | xargs; }
 
-# faults: C3
 # On 40 columns and without colours; the window is closed while the first
 # member is being stopped.
 the_terminal_goes() {
@@ -36,7 +35,6 @@ the_terminal_goes() {
   done < <(sed '/^Plan: /q' "$WORK/drawn")
 }
 
-# faults: C2
 # Twice: at once, and what state each member was left in is said.
 asked_to_stop_twice() {
   local ours
@@ -57,7 +55,6 @@ asked_to_stop_twice() {
   assert_eq "$(jq -r 'select(.entry == "run-ended") | .entry' "$JOURNAL")" "" "the run's last line"
 }
 
-# faults: C6
 # Three hours on, then five hours back, while a member is in hand.
 the_clock_jumps() {
   cc -O1 -shared -fPIC -o "$WORK/wall_clock.so" "$TESTS/tools/wall_clock.c"
@@ -80,7 +77,6 @@ the_clock_jumps() {
   assert_eq "$(version_counts)" "3 3.2.32" "versions"
 }
 
-# faults: H1
 # Where backups go, and where releases are laid, there is no room.
 full_disks() {
   local before
@@ -119,7 +115,6 @@ full_disks() {
   assert_eq "$(running)" "$before" "processes after full disks"
 }
 
-# faults: H5
 # A member that takes ten seconds to start: waited for, and said so.
 a_long_start() {
   local member pid

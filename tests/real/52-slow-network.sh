@@ -29,7 +29,6 @@ whole_or_not_there() {
   done
 }
 
-# faults: N2
 cut_while_a_file_is_sent() {
   local began=$SECONDS
   STATUS=0
@@ -43,7 +42,6 @@ cut_while_a_file_is_sent() {
   echo "note: cut while a file was sent: apply ended with $STATUS after $((SECONDS - began)) s"
 }
 
-# faults: N7
 slower_and_not_failing() {
   local began=$SECONDS
   apply 3.2.32

@@ -85,7 +85,6 @@ nowhere() {
   [[ -z $found ]] || fail "the password is in: $found: $(grep -roaF --exclude-dir='data*' "$PASSWORD" "$@" | head -n 3 | cut -c1-200)"
 }
 
-# faults: E10
 with_a_user() {
   local before writer watcher
   use_process_spec v31
@@ -161,7 +160,6 @@ written() {
 }
 
 # By HashKV from 3.3 on, and tokens that a restart forgets; then the rung on which nobody may change users.
-# faults: E10
 several_rungs() {
   local before member newer older
   before=$(data 3.2.32)
@@ -194,7 +192,6 @@ several_rungs() {
 }
 
 # Since 2026 a member says nothing at all to whom it does not know.
-# faults: E10
 closed_members() {
   use_process_spec v35
   declare_user root
@@ -210,7 +207,6 @@ closed_members() {
 }
 
 # A certificate whose common name is a user's. 3.2 looks at that alone, 3.3 at user and password first.
-# faults: E10
 by_certificate() {
   local client=("ca   = file(\"$WORK/pki/ca.crt\")" "cert = file(\"$WORK/pki/client.crt\")" "key  = file(\"$WORK/pki/client.key\")")
   "$TESTS/tools/pki" "$WORK/pki" m:127.0.0.1
@@ -247,7 +243,6 @@ COMMANDS
 }
 
 # The v2 API: HTTP Basic. Guests may do nothing.
-# faults: E10
 by_the_v2_api() {
   local before url
   use_process_spec v21

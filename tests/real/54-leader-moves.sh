@@ -20,7 +20,6 @@ leader() { members | awk '$3 == "true" { print $1 }'; }
 leads() { [[ $(leader) == "$1" ]]; }
 id_of() { members | awk -v name="$1" '$1 == name { print $2 }'; }
 
-# faults: E4
 the_next_one_leads() {
   local led next
   led=$(leader)

@@ -28,7 +28,6 @@ with_own_modules() {
   rm "$SPEC/own.hcl"
 }
 
-# faults: E1
 # fails_without VERSION WORD: the first member ends at its start and is put back; nothing is lost, and the cause is named.
 fails_without() {
   with_own_modules run_expect 1 quorate apply -auto-approve -var "release=$1"
@@ -63,7 +62,6 @@ born_on_3_4() {
   say "3.6 without the cure"
   fails_without 3.6.14 "detected disallowed v2 WAL"
   at_version 3.5.33
-  # faults: C2
   say "left off in its middle"
   in_background apply -auto-approve -var release=3.7.1 -until 3.6
   journal_reaches "$RUN" 1 "$(entry_of intent take-raft-snapshots)"

@@ -16,7 +16,6 @@ has() {
 }
 more_journals() { [[ $(find "$SPEC/.quorate/runs" -name journal.jsonl | wc -l) -gt $1 ]]; }
 
-# faults: C1 E1
 # killed VERSION CONDITION...: apply, killed as soon as the condition on its journal holds.
 killed() {
   local version=$1 status=0 runs member

@@ -27,7 +27,6 @@ set_aside() {
 }
 three_members() { assert_eq "$(ids | grep -c .)" 3 "members that are listed"; }
 
-# faults: E1
 a_new_binary_does_not_come_up() {
   local before first was others
   before=$(running)
@@ -78,7 +77,6 @@ killed_at() {
 }
 
 # One member up; its way back is killed twice, and gone on with.
-# faults: C1
 killed_twice() {
   local member status=0
   in_background apply -auto-approve -var release=3.0.17

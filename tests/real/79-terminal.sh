@@ -223,7 +223,6 @@ an_upgrade_is_watched() {
 
 # Enter only makes room, as everywhere. Ctrl-C while the first member is waited for: no script is being started, which would hear it
 # before it is in a process group of its own.
-# faults: C2
 ctrl_c_as_a_key() {
   open_pane once 100 30
   journal_reaches "$RUN" 1 "$(entry_of intent stop)"
@@ -265,7 +264,6 @@ gone_from() { [[ $(in_tmux capture-pane -p -t "$1") != *"$2"* ]]; }
 pane() { in_tmux capture-pane -p -J -S - -t "$1"; }
 stands_in() { [[ $(pane "$1") == *"$2"* ]]; }
 
-# faults: C2
 ctrl_c_twice() {
   # A member that does not come up: what is in hand lasts until the second one, however fast the machine is.
   sed -i "s|^releases = .*|releases = \"$WORK/hangs\"|" "$SPEC/test.auto.hclvars"

@@ -79,7 +79,6 @@ async fn exchanged(live: &Path, tools: &Path) -> (Scene, Scene) {
     (scene, other)
 }
 
-// faults: E11
 #[tokio::test]
 async fn a_copy_whose_hash_differs_is_refused_with_both_values() {
     let Some(release) = release("3.4.23") else { return };
@@ -90,7 +89,6 @@ async fn a_copy_whose_hash_differs_is_refused_with_both_values() {
     scene.nothing_is_left();
 }
 
-// faults: E11
 #[tokio::test]
 async fn a_copy_that_differs_is_refused_with_both_values() {
     let (Some(live), Some(tools)) = (release("3.1.20"), release("3.2.32")) else { return };
@@ -170,7 +168,6 @@ fn mangling(port: u16, at: usize, mischief: Mischief) -> Client {
     })
 }
 
-// faults: E11
 #[tokio::test]
 async fn a_flipped_byte_and_a_cut_stream_are_refused() {
     let (Some(live), Some(tools)) = (release("3.1.20"), release("3.2.32")) else { return };

@@ -126,7 +126,6 @@ fn followers_come_first_and_the_leader_last() {
     assert_eq!(ending, Ending::Succeeded);
 }
 
-// faults: H8
 #[test]
 fn a_member_for_whom_all_is_done_already_is_left_alone_and_judged_by_its_gates() {
     let plan = upgrade();
@@ -151,7 +150,6 @@ fn a_member_for_whom_all_is_done_already_is_left_alone_and_judged_by_its_gates()
     assert_eq!((judged, stopped(&effects).len(), ending), (1, 3, Ending::Succeeded));
 }
 
-// faults: E4
 #[test]
 fn a_member_that_has_become_leader_is_put_off() {
     // m2 led when the plan was made; m1 leads now.
@@ -160,7 +158,6 @@ fn a_member_that_has_become_leader_is_put_off() {
     assert_eq!(ending, Ending::Succeeded);
 }
 
-// faults: E4
 /// Found by the simulation: the controller stood still after the first look, and leadership moved meanwhile.
 #[test]
 fn a_member_that_leads_at_the_second_look_before_its_stop_is_put_off() {
@@ -180,7 +177,6 @@ fn a_member_that_leads_at_the_second_look_before_its_stop_is_put_off() {
     assert!(matches!(engine.directive(), Directive::Await { step: next, .. } if next.id != step.id));
 }
 
-// faults: E4
 #[test]
 fn leadership_that_always_follows_us_does_not_keep_the_run_from_ending() {
     let plan = upgrade();
@@ -250,7 +246,6 @@ proptest! {
         prop_assert!(world.down.is_empty() || put_back_failed, "{ending:?} leaves {:?} down", world.down);
     }
 
-    // faults: C1
     /// A state rebuilt from the journal is the state that was: the next directive is the same.
     #[test]
     fn a_journal_gives_the_same_engine_again(length in 0usize..60) {

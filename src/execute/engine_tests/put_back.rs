@@ -2,7 +2,6 @@
 
 use super::*;
 
-// faults: E1
 #[test]
 fn a_member_that_does_not_come_up_is_put_back_and_the_run_halts() {
     let (effects, ending) =
@@ -45,7 +44,6 @@ fn a_member_that_was_only_stopped_is_brought_up_whatever_the_policy() {
     assert!(matches!(ending, Ending::Failed { .. }));
 }
 
-// faults: E5
 #[test]
 fn another_member_that_dies_is_no_reason_to_stop_ours_again() {
     let (effects, ending) = run(&upgrade(), "m2", |directive| match directive {
@@ -59,7 +57,6 @@ fn another_member_that_dies_is_no_reason_to_stop_ours_again() {
     assert!(matches!(ending, Ending::Failed { .. }));
 }
 
-// faults: E2
 #[test]
 fn a_member_that_never_gets_healthy_is_put_back() {
     let (effects, _) = run(&upgrade(), "m2", |directive| match directive {
@@ -71,7 +68,6 @@ fn a_member_that_never_gets_healthy_is_put_back() {
     assert_eq!(effects.last(), Some(&Effect::PutBack { member: name("m1") }));
 }
 
-// faults: E3
 /// Found by the simulation (seed 548 of its first days): an alarm on another member kept a member that had died down.
 #[test]
 fn a_member_whose_process_is_gone_is_put_back_whatever_else_is_wrong() {
@@ -142,7 +138,6 @@ fn once_the_cluster_version_has_moved_no_old_binary_is_put_back() {
     assert!(matches!(ending, Ending::Failed { rolled_back: None, todo, .. } if !todo.is_empty()));
 }
 
-// faults: E12
 #[test]
 fn what_cannot_be_put_back_is_left_with_words_for_a_person() {
     let (_, ending) = run(&upgrade(), "m2", |directive| match directive {
@@ -155,7 +150,6 @@ fn what_cannot_be_put_back_is_left_with_words_for_a_person() {
     assert!(todo.iter().any(|line| line.contains("kept")), "{todo:?}");
 }
 
-// faults: E7
 /// Somebody put another release in a member's place: it serves, so it is neither stopped nor "put back".
 #[test]
 fn a_member_that_runs_another_release_is_left_alone() {

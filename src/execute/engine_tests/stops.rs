@@ -2,7 +2,6 @@
 
 use super::*;
 
-// faults: C2
 #[test]
 fn a_stop_is_honored_at_once_while_the_member_in_hand_still_runs() {
     let plan = upgrade();
@@ -11,7 +10,6 @@ fn a_stop_is_honored_at_once_while_the_member_in_hand_still_runs() {
     assert_eq!(engine.directive(), Directive::End(Ending::Interrupted { signal: "SIGINT".to_owned() }));
 }
 
-// faults: C2
 #[test]
 fn a_stop_brings_a_member_that_is_down_to_a_safe_end_without_waiting_for_time() {
     let plan = upgrade();
@@ -41,7 +39,6 @@ fn a_stop_brings_a_member_that_is_down_to_a_safe_end_without_waiting_for_time() 
     panic!("no end");
 }
 
-// faults: C2 E15
 #[test]
 fn what_may_be_left_off_anywhere_ends_the_run_as_it_was_asked_for() {
     let plan = upgrade();
@@ -73,7 +70,6 @@ fn stall() -> Entry {
     Entry::StallTooLong { step: Some(StepId(4)), stalled_ms: 2_150, bound_ms: 2_000 }
 }
 
-// faults: E15
 #[test]
 fn a_stall_that_is_too_long_ends_the_run_at_once_while_the_member_in_hand_still_runs() {
     let plan = upgrade();
@@ -91,7 +87,6 @@ fn a_stall_that_is_too_long_ends_the_run_at_once_while_the_member_in_hand_still_
     assert!(todo.iter().all(|what| !what.contains("  ")), "holes in a line: {todo:?}");
 }
 
-// faults: E15
 /// Wherever it is seen: the member in hand is brought up, nobody else is stopped, and no soak is waited for.
 #[test]
 fn a_stall_that_is_too_long_leaves_nobody_down() {
@@ -185,7 +180,6 @@ fn only_the_last(mut plan: Plan) -> Plan {
     plan
 }
 
-// faults: C7
 #[test]
 fn a_lost_lock_ends_the_run_at_a_safe_place() {
     let lost = || Entry::LockLost { reason: "the lock on h1 is lost".to_owned() };

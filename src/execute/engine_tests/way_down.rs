@@ -11,7 +11,6 @@ fn on_the_way_down_etcd_is_told_before_the_first_stop() {
     assert_eq!((stopped(&effects), ending), (["m1", "m3", "m2"].map(str::to_owned).to_vec(), Ending::Succeeded));
 }
 
-// faults: E1
 #[test]
 fn a_member_whose_older_binary_does_not_come_up_is_put_back_and_the_end_says_that_etcd_is_still_told() {
     let (effects, ending) =

@@ -13,13 +13,11 @@ fn with_authentication() -> Situation {
     healthy("3.1.20").to("3.2.32").every_etcd(|etcd| etcd.auth_enabled = Some(true))
 }
 
-// faults: E10
 #[test]
 fn a_user_who_may_do_everything() {
     with_authentication().with_a_user().plan().unwrap();
 }
 
-// faults: E10
 #[test]
 fn a_user_who_lacks_the_right() {
     let denied = with_authentication().with_a_user().etcd("m1", |etcd| {
@@ -30,7 +28,6 @@ fn a_user_who_lacks_the_right() {
     denied.refused_by(&["let-in"]);
 }
 
-// faults: E10
 #[test]
 fn a_member_that_answers_nothing_to_whom_it_does_not_know() {
     let mut closed = with_authentication().with_a_user();

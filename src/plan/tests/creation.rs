@@ -156,7 +156,6 @@ fn the_disk_for_the_data_is_not_mounted() {
     assert_snapshot!(without.refused("data-disk-mounted"));
 }
 
-// faults: H1
 #[test]
 fn no_room_for_the_first_log() {
     let empty = |free| Some(DataDirFacts { has_member: false, free, device: Some(Device(0x803)), ..data_dir() });

@@ -234,7 +234,6 @@ async fn refuses_while_the_data_is_locked_or_not_whole() {
     ));
 }
 
-// faults: H1
 #[tokio::test]
 async fn a_full_disk_leaves_no_part_behind() {
     if !is_root() {

@@ -210,7 +210,6 @@ async fn a_member_is_made_upgraded_and_taken_back_under_systemd() {
     lab.clear(unit, "/var/lib/quorate-real").await;
 }
 
-// faults: H6
 #[tokio::test]
 async fn a_unit_that_dies_at_start_says_how_and_its_start_limit_is_cleared() {
     let Some(lab) = Lab::open().await else { return };
@@ -248,7 +247,6 @@ async fn without_a_restart_counter_a_crash_loop_is_not_taken_for_a_slow_start() 
     assert!(matches!(stopped, Ok(StopOutcome::Stopped { .. })), "{stopped:?}");
 }
 
-// faults: H6
 #[tokio::test]
 async fn a_stop_that_hangs_is_reported_and_a_changed_unit_file_noticed() {
     let Some(lab) = Lab::open().await else { return };
@@ -270,7 +268,6 @@ async fn a_stop_that_hangs_is_reported_and_a_changed_unit_file_noticed() {
     lab.clear(unit, &site.data_dir).await;
 }
 
-// faults: H6
 #[tokio::test]
 async fn masked_and_unknown_units_are_refused_and_a_crash_is_named() {
     let Some(lab) = Lab::open().await else { return };

@@ -199,7 +199,6 @@ fn a_long_climb_is_drawn_with_less_in_each_box() {
     }
 }
 
-// faults: C3
 #[test]
 fn hostile_texts_stay_labels() {
     for hostile in HOSTILE {

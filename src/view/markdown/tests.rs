@@ -133,7 +133,6 @@ fn a_long_climb_is_told_as_far_as_there_is_room() {
     }
 }
 
-// faults: C3
 #[test]
 fn hostile_texts_stay_texts() {
     for hostile in HOSTILE {

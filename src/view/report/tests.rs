@@ -287,7 +287,6 @@ fn nothing_is_loaded_and_nothing_is_run() {
     assert!(html.contains("default-src 'none'"));
 }
 
-// faults: C3
 #[test]
 fn hostile_texts_stay_texts() {
     let honest = text_of(&page(&runs::failed(), &fixtures::upgrade())).matches('\n').count();
