@@ -25,6 +25,7 @@ pub mod execute;
 pub mod fuzzing;
 pub mod host;
 pub mod import;
+pub mod journal;
 pub mod knowledge;
 pub mod observe;
 pub mod plan;

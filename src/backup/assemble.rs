@@ -29,8 +29,8 @@ use super::trial::{
     ASK, KEEPER, KEEPER_HEAD, Release, bare, deadline_for, dialer_to, lead_nowhere, path_text, run_v2, serve_v2, tail,
 };
 use super::{BackupError, Tools, v2_compare};
+use crate::etcd::ListedMember;
 use crate::etcd::{Client, Consistency, Endpoint, EtcdError};
-use crate::observe::inventory::ListedMember;
 use crate::units::{MemberId, MemberName, Revision};
 
 /// How often all of it is begun again because somebody else took a port.

@@ -8,8 +8,8 @@ use super::network::Network;
 use super::open::Opened;
 use super::trial::{Release, Start, Trial};
 use super::{BackupError, Manifest, Tools, archive, v3};
+use crate::etcd::HashKv;
 use crate::etcd::{Consistency, KeyDigest, V2Tree};
-use crate::observe::inventory::HashKv;
 use crate::units::{Bytes, Minor, Revision};
 
 /// What every restored member must hold.

@@ -5,8 +5,8 @@
 
 use super::manifest::Check;
 use super::{BackupError, V3Compare};
+use crate::etcd::HashKv;
 use crate::etcd::{Client, Comparison, EtcdError, KeyDigest, KeyMismatch, compare_copy};
-use crate::observe::inventory::HashKv;
 use crate::units::{MemberName, Revision};
 
 /// A live member that a copy is compared with.

@@ -11,7 +11,7 @@ use super::failure::Failure;
 use super::session::{self, Live, Planned, Signals};
 use super::{again, approve, report};
 use crate::execute::event::Event;
-use crate::execute::journal::Ending;
+use crate::journal::Ending;
 use crate::plan::file;
 use crate::plan::model::Plan;
 use crate::session::{CommandRule, Session};

@@ -11,7 +11,7 @@ use super::session::{self, Signals, failure_of};
 use super::{again, report};
 use crate::backup::{Kept, open_path, verify_stored};
 use crate::execute::event::Event;
-use crate::execute::journal::Ending;
+use crate::journal::Ending;
 use crate::session::{BrokenBackup, CommandRule};
 use crate::view::{
     BackupSummary, KeptBackup, PruneReport, Verified, backup_json, backup_list_json, backup_list_text, backups_text,

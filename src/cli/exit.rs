@@ -2,7 +2,7 @@
 
 use std::process::ExitCode;
 
-use crate::execute::journal::Ending;
+use crate::journal::Ending;
 
 /// What an exit code means, for the help, the manual pages and the documents.
 pub struct Meaning {

@@ -15,7 +15,7 @@ use crate::drift::Drift;
 use crate::drift::status::Status;
 use crate::execute::StopSignal;
 use crate::execute::event::Event;
-use crate::execute::journal::Entry;
+use crate::journal::Entry;
 use crate::plan::model::{Plan, StepId};
 use crate::plan::restore::Begin;
 use crate::plan::rollback::Asked;

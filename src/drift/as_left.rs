@@ -10,8 +10,8 @@ use crate::drift::judge::{Judged, Words, one};
 use crate::knowledge::Knowledge;
 use crate::observe::inventory::{Inventory, MemberFacts, OptionSource};
 use crate::plan::survey::{Survey, Surveyed};
+use crate::units::whole_second;
 use crate::units::{MemberName, Sha256, Version};
-use crate::view::whole_second;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AsLeft {

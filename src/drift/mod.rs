@@ -6,10 +6,12 @@
 //! that is done to a cluster: that is for [`crate::plan`], by whose names the checks go where both know them.
 
 mod as_left;
+pub mod change;
 mod checks;
 mod cluster;
 mod host;
 mod judge;
+pub(crate) mod latest;
 mod memory;
 mod restart;
 #[cfg(test)]
@@ -19,6 +21,7 @@ pub mod status;
 mod strangers_tests;
 #[cfg(test)]
 pub(crate) mod tests;
+pub(crate) mod trouble;
 
 use serde::Serialize;
 use time::OffsetDateTime;

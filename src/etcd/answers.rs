@@ -4,7 +4,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::{Health, VersionAnswer};
-use crate::observe::inventory::ListedMember;
+use crate::etcd::ListedMember;
 use crate::units::{MemberId, Version};
 
 /// Most members of a list that are read. etcd clusters have at most a few dozen.

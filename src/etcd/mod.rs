@@ -23,6 +23,7 @@ pub mod snapshot;
 mod snapshot_db;
 mod stream;
 mod tls;
+mod types;
 mod v2;
 mod v2_members;
 mod v2tree;
@@ -52,9 +53,9 @@ pub(crate) use error::shown;
 pub use error::{Denial, EtcdError, NO_TLS, NOT_FOR_LEARNERS};
 pub use login::Login;
 pub(crate) use snapshot_db::SnapshotDb;
+pub use types::{Alarm, HashKv, ListedMember};
 pub use v2tree::{V2Key, V2Node, V2Tree};
 
-use crate::observe::inventory::ListedMember;
 use crate::units::{Bytes, ClusterId, MemberId, RaftIndex, RaftTerm, Revision, Sha256};
 
 /// Opens a byte stream to a member's client port: through a host's connection, or straight. A TCP stream must have

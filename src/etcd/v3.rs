@@ -9,7 +9,7 @@ use super::client::Client;
 use super::error::{EtcdError, shown};
 use super::grpc::{Channel, pb};
 use super::{Consistency, KeyValue, MemberList, StatusAnswer};
-use crate::observe::inventory::{Alarm, HashKv, ListedMember};
+use crate::etcd::{Alarm, HashKv, ListedMember};
 use crate::units::{Bytes, ClusterId, MemberId, Minor, RaftIndex, RaftTerm, Revision};
 
 /// The first key there can be: with itself as the end of the range, every key.

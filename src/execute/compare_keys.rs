@@ -9,9 +9,9 @@ use crate::execute::ExecuteError;
 use crate::execute::compare::Tell;
 use crate::execute::effects::{done, skipped};
 use crate::execute::event::Event;
-use crate::execute::journal::{Detail, EffectResult, KeysCompared};
 use crate::execute::wait::millis;
 use crate::execute::world::World;
+use crate::journal::{Detail, EffectResult, KeysCompared};
 use crate::knowledge::Feature;
 use crate::units::{Bytes, MemberName, Version};
 

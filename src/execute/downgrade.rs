@@ -11,7 +11,7 @@ use futures_util::future::join_all;
 use crate::etcd::{Client, EtcdError};
 use crate::execute::ExecuteError;
 use crate::execute::effects::{Performer, done, skipped};
-use crate::execute::journal::{Detail, EffectResult};
+use crate::journal::{Detail, EffectResult};
 use crate::knowledge::Feature;
 use crate::plan::model::{Action, DowngradeOrder, Step};
 use crate::units::{MemberName, Minor, Version};

@@ -5,7 +5,7 @@ mod advice;
 
 use std::collections::BTreeSet;
 
-use crate::execute::journal::{Effect, EffectResult, Ending, Entry, GateStage};
+use crate::journal::{Effect, EffectResult, Ending, Entry, GateStage};
 use crate::knowledge::RestoreMeans;
 use crate::plan::model::{Action, Gate, MemberAction, Operation, Plan, Step, StepId};
 use crate::spec::model::OnFailure;

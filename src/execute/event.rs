@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::execute::journal::Line;
 use crate::execute::wait::millis;
+use crate::journal::Line;
 use crate::plan::model::StepId;
 use crate::units::{Bytes, MemberName};
 

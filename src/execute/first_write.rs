@@ -6,7 +6,7 @@ use futures_util::future::try_join_all;
 
 use crate::execute::ExecuteError;
 use crate::execute::effects::{Performer, done};
-use crate::execute::journal::{Detail, EffectResult};
+use crate::journal::{Detail, EffectResult};
 use crate::plan::model::{Action, FIRST_KEY, Step};
 use crate::units::{MemberName, Revision};
 

@@ -8,11 +8,11 @@ use futures_util::future::join_all;
 use crate::execute::ExecuteError;
 use crate::execute::effects::{Performer, done, skipped};
 use crate::execute::gates::{Look, QUORUM_LAG, runs_older};
-use crate::execute::journal::{Detail, EffectResult};
 use crate::execute::looks::Looks;
 use crate::execute::outstanding::Outstanding;
 use crate::execute::settings;
 use crate::execute::world::MemberWorld;
+use crate::journal::{Detail, EffectResult};
 use crate::observe::settings::SettingsChange;
 use crate::plan::model::{Action, BinaryChange, HandOver, MemberAction, Operation, Step, StepId};
 use crate::runtime::{

@@ -21,7 +21,6 @@ mod first_write;
 pub mod gates;
 #[cfg(test)]
 mod gates_tests;
-pub mod journal;
 pub mod locks;
 mod logs;
 mod looks;
@@ -41,6 +40,7 @@ pub mod wait;
 mod wait_tests;
 pub mod world;
 
+pub use crate::journal;
 pub use driver::{Controller, StopSignal, execute};
 pub use effects::NONE_CAME_UP;
 pub use error::ExecuteError;

@@ -5,11 +5,11 @@ use std::time::{Duration, Instant};
 use crate::execute::ExecuteError;
 use crate::execute::effects::{Performer, skipped};
 use crate::execute::gates::no_way_back;
-use crate::execute::journal::EffectResult;
 use crate::execute::looks::Looks;
 use crate::execute::member::{START_WATCH, runs_another, start_member};
 use crate::execute::readd;
 use crate::execute::settings;
+use crate::journal::EffectResult;
 use crate::plan::model::MemberAction;
 use crate::runtime::{
     Digest, MemberNow, Room, Service, StopOutcome, SwapBack, find_kept, is_running, start, stop, swap_back,

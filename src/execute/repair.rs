@@ -2,8 +2,8 @@
 
 use crate::execute::ExecuteError;
 use crate::execute::effects::{Performer, done, skipped};
-use crate::execute::journal::{Detail, EffectResult};
 use crate::execute::looks::Looks;
+use crate::journal::{Detail, EffectResult};
 use crate::plan::model::{Action, BinaryRepair, Step};
 use crate::runtime::{Digest, MemberNow, Room, StopOutcome, Swap, SwapState, is_running, stop, swap_binary};
 

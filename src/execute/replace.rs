@@ -7,10 +7,10 @@ use futures_util::future::join_all;
 
 use crate::execute::ExecuteError;
 use crate::execute::effects::{Performer, done, skipped};
-use crate::execute::journal::{Detail, EffectResult};
 use crate::execute::looks::Looks;
 use crate::execute::member::{START_WATCH, copy_bound};
 use crate::execute::settings;
+use crate::journal::{Detail, EffectResult};
 use crate::plan::model::{
     Action, Gate, MemberReplacement, Plan, ReplaceAction, Replacement, ReplacementPhase, Step, StepId,
 };

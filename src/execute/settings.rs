@@ -2,7 +2,7 @@
 
 use crate::execute::ExecuteError;
 use crate::execute::effects::{Performer, done, skipped};
-use crate::execute::journal::{Detail, EffectResult};
+use crate::journal::{Detail, EffectResult};
 use crate::observe::settings::{FileEdit, KEPT_SETTINGS_FORMAT, KeptSettings, SettingsChange};
 use crate::plan::model::{MemberAction, Plan};
 use crate::plan::{kept_settings_name, layout};

@@ -15,9 +15,9 @@ use crate::backup::{
 use crate::execute::ExecuteError;
 use crate::execute::effects::{Performer, done};
 use crate::execute::event::Event;
-use crate::execute::journal::{Detail, EffectResult};
 use crate::execute::wait::millis;
 use crate::execute::world::{World, pin};
+use crate::journal::{Detail, EffectResult};
 use crate::knowledge::Feature;
 use crate::observe::login;
 use crate::plan::layout;

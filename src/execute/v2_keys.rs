@@ -2,7 +2,7 @@
 
 use crate::execute::ExecuteError;
 use crate::execute::effects::{Performer, done};
-use crate::execute::journal::{Detail, EffectResult};
+use crate::journal::{Detail, EffectResult};
 use crate::plan::model::{Action, Step};
 
 /// Somebody may write while it is done: then what came is deleted as well, so often.

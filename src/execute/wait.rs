@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use crate::execute::gates::{Judgement, Look};
-use crate::execute::journal::{Entry, GateStage};
+use crate::journal::{Entry, GateStage};
 use crate::plan::model::{Action, Gate, Step, StepId};
 use crate::units::{MemberName, RaftTerm};
 

@@ -6,7 +6,7 @@ use serde_json::json;
 use time::macros::datetime;
 
 use crate::execute::engine::{Directive, Engine};
-use crate::execute::journal::{Detail, EffectResult, Entry, GateStage, Line};
+use crate::journal::{Detail, EffectResult, Entry, GateStage, Line};
 use crate::plan::file::{load, save};
 use crate::plan::model::Plan;
 use crate::state::{Holder, LockSeen, ReadBack, State, StateError};

@@ -11,7 +11,8 @@ use crate::knowledge::Knowledge;
 use crate::observe::inventory::{EtcdFacts, Inventory, MemberFacts, MemberView};
 use crate::plan::host_of;
 use crate::spec;
-use crate::view::{escape, whole_second};
+use crate::units::escape::escape;
+use crate::units::whole_second;
 
 /// The spec. `at`: when the look was, for a comment.
 pub fn spec_text(asked: &Asked, inventory: &Inventory, knowledge: &Knowledge) -> Result<String, ImportError> {

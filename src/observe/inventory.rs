@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize, Serializer};
 pub use data_dir::{DataDirFacts, RollbackPointFacts, SnapFile, UNKNOWN_FILE_SYSTEM, V2Entries, V2Left};
 
 use crate::etcd::NO_TLS;
+pub use crate::etcd::{Alarm, HashKv, ListedMember};
 use crate::observe::settings::{KeptSettings, SettingsFile};
 use crate::units::{
     Bytes, ClusterId, ClusterName, MemberId, MemberName, Minor, RaftIndex, RaftTerm, Revision, Sha256, Version,
@@ -528,16 +529,6 @@ pub struct EtcdFacts {
     pub denied: Option<String>,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct ListedMember {
-    pub id: MemberId,
-    /// Empty for a member that was added and has never started.
-    pub name: String,
-    pub peer_urls: Vec<String>,
-    pub client_urls: Vec<String>,
-    pub is_learner: bool,
-}
-
 /// A member list. Every member tells one, and nearly always the same; every gate of a plan asks for one: copies share their
 /// entries, and are changed like a `Vec`.
 #[derive(Debug, Clone, Default, Eq, Deserialize)]
@@ -606,23 +597,4 @@ impl Serialize for ListedMembers {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         self.0.as_slice().serialize(serializer)
     }
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct Alarm {
-    pub member: MemberId,
-    /// `NOSPACE`, `CORRUPT`.
-    pub kind: String,
-}
-
-impl Alarm {
-    /// A database has reached its quota: the cluster takes no writes until this is disarmed.
-    pub const NO_SPACE: &str = "NOSPACE";
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct HashKv {
-    pub revision: Revision,
-    pub hash: u32,
-    pub compact_revision: Revision,
 }

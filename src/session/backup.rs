@@ -2,16 +2,35 @@
 
 use std::sync::Mutex;
 
+use serde::Serialize;
+
 use crate::execute::StopSignal;
 use crate::execute::event::Event;
-use crate::execute::journal::{Detail, EffectResult, Ending, Entry};
+use crate::journal::{Detail, EffectResult, Ending, Entry};
 use crate::plan::model::Plan;
 use crate::plan::{Creation, Input, PlannedBackup, plan_backup};
 use crate::session::plan::Live;
 use crate::session::releases::{Found, get};
 use crate::session::{Events, Session, SessionError};
 use crate::spec::model::Toggle;
-use crate::view::BackupSummary;
+use crate::units::{Bytes, ClusterName, MemberName, Revision, Version};
+
+/// One backup as its manifest tells.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct BackupSummary {
+    pub id: String,
+    pub cluster: ClusterName,
+    /// RFC 3339.
+    pub taken_at: String,
+    pub member: MemberName,
+    pub version: Version,
+    /// Of the v3 snapshot, where there is one.
+    pub revision: Option<Revision>,
+    pub size: Bytes,
+    /// What was checked, and how it came out.
+    pub checks: Vec<String>,
+    pub dir: String,
+}
 
 impl Session {
     /// Looks at the cluster and takes one backup, verified as the spec says.

@@ -8,7 +8,7 @@ use crate::artifact::{Platform, in_cache};
 use crate::backup;
 use crate::drift::status::{self, Status};
 use crate::drift::{self, Drift, LastRun, Memory, NewestBackup, RunOutcome};
-use crate::execute::journal::{Ending, Entry, asked_to_stop_by};
+use crate::journal::{Ending, Entry, asked_to_stop_by};
 use crate::observe::inventory::Inventory;
 use crate::plan::declared_releases;
 use crate::plan::model::ReleasePin;

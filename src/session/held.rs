@@ -3,7 +3,7 @@
 
 use crate::drift::AsLeft;
 use crate::execute::NONE_CAME_UP;
-use crate::execute::journal::{Effect, EffectResult, Ending, Entry, Line};
+use crate::journal::{Effect, EffectResult, Ending, Entry, Line};
 use crate::observe::inventory::{Inventory, MemberView};
 use crate::plan::model::{Action, Kind, Plan};
 use crate::plan::{Creation, Held};

@@ -33,6 +33,7 @@ use crate::spec::model::{Cluster, DriftPolicy};
 use crate::spec::{Diagnostic, GivenOnLine, Inputs, Severity, SpecRule, cluster_names, default_state_dir, load};
 use crate::state::{State, StateLock};
 use crate::units::{ClusterName, Minor, Span};
+pub use backup::BackupSummary;
 use choose::choose_cluster;
 
 pub use clean::{Cleaned, Cleaning, Place};

@@ -7,8 +7,8 @@ use futures_util::future::join_all;
 use time::OffsetDateTime;
 
 use crate::artifact::{Platform, warm_up};
-use crate::execute::journal::Entry;
 use crate::execute::world::RestoreWorld;
+use crate::journal::Entry;
 use crate::observe::inventory::{Device, Holds, Inventory, MemberView, PlaceHere};
 use crate::observe::{Observation, ObserveOptions, SeenFiles, conclude, look_at, peer_names, v2_left, wal};
 use crate::plan::model::{Kind, Plan};

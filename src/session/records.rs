@@ -5,7 +5,7 @@ use std::path::Path;
 
 use crate::backup::{self, Kept, Listing, Manifest, Pruning};
 use crate::execute::event::UnexpectedLines;
-use crate::execute::journal::{Detail, EffectResult, Ending, Entry};
+use crate::journal::{Detail, EffectResult, Ending, Entry};
 use crate::plan::leftovers::{NeededRuns, PastRun, needed_runs};
 use crate::plan::model::Kind;
 use crate::plan::restore;

@@ -6,8 +6,8 @@ use crate::backup::{self, BackupError, Examined, Kept, Opened, Tools, TrialListe
 use crate::etcd::SnapshotDb;
 use crate::execute::StopSignal;
 use crate::execute::event::Event;
-use crate::execute::journal::Ending;
 use crate::execute::world::RestoreWorld;
+use crate::journal::Ending;
 use crate::knowledge::Feature;
 use crate::observe::login;
 use crate::plan::model::{Plan, Proof, Refusal, RestoreSource, SavedV2, SavedV3, SnapshotFile};

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use crate::backup::{self, Manifest, has_manifest};
-use crate::execute::journal::{Detail, Effect, EffectResult, Entry, Line};
+use crate::journal::{Detail, Effect, EffectResult, Entry, Line};
 use crate::plan::model::{Action, Kind, MemberAction, Operation, Plan, Refusal};
 use crate::plan::rollback::{
     Asked, BackupTaken, By, Choices, LastRun, NOT_KEPT, Rollback, RollbackInput, is_declared, plan, wanted_releases,
@@ -196,7 +196,7 @@ fn backup(line: &Line) -> Option<BackupTaken> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::execute::journal::JOURNAL_FORMAT;
+    use crate::journal::JOURNAL_FORMAT;
     use crate::view::fixtures::upgrade;
 
     /// Where somebody had put the new binary in place before, members are only restarted: that is an upgrade as well.

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::execute::journal::Ending;
+use crate::journal::Ending;
 use crate::plan::model::{Action, Plan, Refusal};
 use crate::plan::restore::Begin;
 use crate::plan::rollback::By;

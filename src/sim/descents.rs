@@ -1,7 +1,7 @@
 //! The life of a seed about a way down: a completed cluster, a lower version declared; faults, controllers that die, and a
 //! person who thinks better of it in the middle, and again.
 
-use crate::execute::journal::{Detail, EffectResult};
+use crate::journal::{Detail, EffectResult};
 use crate::observe::settings::SettingsChange;
 use crate::plan::model::DowngradeOrder;
 use crate::sim::controller::{Applied, Halt, Sim};

@@ -1,7 +1,7 @@
 //! Effects on the model: what `execute/effects.rs` and `execute/member.rs` do to hosts, command by command. Each command
 //! is carried out or not, and its result may get lost.
 
-use crate::execute::journal::{Detail, Effect, EffectResult};
+use crate::journal::{Detail, Effect, EffectResult};
 use crate::plan::model::{Action, BackupAction, BinaryChange, MemberAction, RaftSnapshots, Step};
 use crate::sim::controller::{Halt, Sim};
 use crate::sim::mutation::Mutation;

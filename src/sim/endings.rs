@@ -1,6 +1,6 @@
 //! What must be true when a controller says that it is done, that it cannot plan, or that a run is over.
 
-use crate::execute::journal::Ending;
+use crate::journal::Ending;
 use crate::plan::model::{Action, Kind, Plan, Refusal, Replacement, ReplacementKind};
 use crate::sim::controller::{Command, Sim};
 use crate::sim::member::{Fate, State};

@@ -2,8 +2,8 @@
 
 use crate::execute::ExecuteError;
 use crate::execute::gates::{QUORUM_LAG, no_way_back};
-use crate::execute::journal::{Detail, EffectResult};
 use crate::execute::member::runs_another;
+use crate::journal::{Detail, EffectResult};
 use crate::observe::settings::SettingsChange;
 use crate::plan::model::{BinaryChange, HandOver, MemberAction, Operation};
 use crate::sim::beside::run_number;

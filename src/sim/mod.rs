@@ -44,7 +44,7 @@ pub use mutation::Mutation;
 pub use promises::Violation;
 pub use scenario::Weather;
 
-use crate::execute::journal::Ending;
+use crate::journal::Ending;
 use crate::plan::model::Refusal;
 use crate::plan::restore::Begin;
 use crate::sim::controller::{Command, Halt, Sim};

@@ -2,7 +2,7 @@
 //! them. The product holds no switch for them. A simulation that does not find them proves nothing.
 
 use crate::execute::engine::Directive;
-use crate::execute::journal::{Ending, GateStage};
+use crate::journal::{Ending, GateStage};
 use crate::observe::inventory::{DataDirFacts, Inventory, Seen};
 use crate::plan::model::{Action, Gate, HandOver, Operation, Plan, ReplacementPhase, Step, StepId};
 use crate::sim::Work;

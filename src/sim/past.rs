@@ -1,6 +1,6 @@
 //! The runs so far, as the state folder keeps them: what a rollback learns from them is read by the product's own function.
 
-use crate::execute::journal::{Entry, JOURNAL_FORMAT, Line};
+use crate::journal::{Entry, JOURNAL_FORMAT, Line};
 use crate::plan::model::{Kind, Plan};
 use crate::plan::rollback::LastRun;
 use crate::session::changes;

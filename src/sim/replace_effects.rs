@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::execute::journal::{Detail, EffectResult};
 use crate::execute::replace::{WHAT_MAY_BE_LOST, came_up_since, not_to_run_yet, runs_too_early};
+use crate::journal::{Detail, EffectResult};
 use crate::plan::model::{MemberReplacement, ReplaceAction, Replacement, ReplacementKind, ReplacementPhase, Step};
 use crate::sim::controller::{Halt, Sim};
 use crate::sim::effects::{Tried, done, skipped, tried};

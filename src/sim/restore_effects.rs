@@ -1,6 +1,6 @@
 //! A backup becomes a cluster again: what `execute/restore.rs` does, host by host.
 
-use crate::execute::journal::{Detail, EffectResult};
+use crate::journal::{Detail, EffectResult};
 use crate::knowledge::RestoreMeans;
 use crate::plan::model::{RestoreAction, RestoreSource};
 use crate::sim::beside::run_number;

@@ -158,7 +158,7 @@ impl Sim {
             let said = self.say(Command::Restore(begin))?;
             begin = Begin::GoOn;
             match &said {
-                Applied::Ended(crate::execute::journal::Ending::Succeeded) => return Ok(true),
+                Applied::Ended(crate::journal::Ending::Succeeded) => return Ok(true),
                 Applied::Refused(refusals) if refusals.iter().any(|refusal| self.is_of_the_way(&refusal.rule)) => {
                     self.last = Some(said);
                     return Ok(false);

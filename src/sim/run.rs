@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use crate::execute::engine::{Directive, Engine};
 use crate::execute::gates::{Look, judge};
-use crate::execute::journal::{Ending, Entry, GateStage};
 use crate::execute::wait::{Verdict, Wait, held, is_stale, not_held};
+use crate::journal::{Ending, Entry, GateStage};
 use crate::plan::Held;
 use crate::plan::model::{Action, Gate, MemberAction, Operation, Plan, Step, StepId};
 use crate::sim::beside::run_id;

@@ -1,6 +1,6 @@
 //! The file that sets a member's options, in the model: what `execute/settings.rs` does to it, and what a binary makes of it.
 
-use crate::execute::journal::{Detail, EffectResult};
+use crate::journal::{Detail, EffectResult};
 use crate::knowledge::{FlagKind, FlagState, Replacement, Rung};
 use crate::observe::inventory::OptionFact;
 use crate::observe::options::Sources;

@@ -8,7 +8,7 @@ use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
-use crate::execute::journal::{Entry, JOURNAL_FORMAT, Line};
+use crate::journal::{Entry, JOURNAL_FORMAT, Line};
 use crate::state::runs::ends_whole;
 use crate::state::{StateError, sync_names, timestamp};
 
@@ -163,7 +163,7 @@ pub fn read_journal(path: &Path) -> Result<ReadBack, StateError> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::execute::journal::Ending;
+    use crate::journal::Ending;
 
     fn written(entries: u64) -> (tempfile::TempDir, PathBuf) {
         let dir = tempfile::tempdir().unwrap();

@@ -10,7 +10,7 @@ use std::time::Duration;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
-use crate::execute::journal::Entry;
+use crate::journal::Entry;
 use crate::plan::model::{Kind, Plan, StepId};
 use crate::plan::pace::StepTook;
 use crate::state::journal_file::{ReadBack, cut_torn_tail, read_journal};
@@ -250,7 +250,7 @@ pub(super) fn ends_whole(path: &Path) -> std::io::Result<bool> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::execute::journal::Ending;
+    use crate::journal::Ending;
     use crate::state::JournalFile;
     use crate::units::Sha256;
 

@@ -6,6 +6,7 @@
 //! knows nothing of etcd's rules: those are data in `modules/etcd`.
 
 mod advice;
+pub(crate) mod escape;
 mod go_duration;
 mod ids;
 mod names;
@@ -15,6 +16,7 @@ mod rule;
 mod secrets;
 mod shell;
 mod sizes;
+mod timestamp;
 mod version;
 
 pub use advice::Advised;
@@ -28,4 +30,5 @@ pub use rule::{Rule, RuleKind, as_advice};
 pub use secrets::{HIDDEN, is_secret, without_secrets};
 pub use shell::{shell_word, shell_words};
 pub use sizes::{Age, AgeError, Bytes, Span, SpanError};
+pub use timestamp::whole_second;
 pub use version::{Minor, Version, VersionError};

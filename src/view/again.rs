@@ -1,7 +1,7 @@
 //! Commands in advice, with the options that were given: without them the spec is not found, or declares another version.
 
-use super::escape::escape;
 use super::page::{Page, Tone};
+use crate::units::escape::escape;
 use crate::units::{Version, shell_words};
 
 /// Commands that do the same wherever they are typed.

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use super::escape::escape;
 use super::page::{Style, Tone, paint};
 use super::summary::RunSummary;
 use super::words::{grouped, lasting, milliseconds, span};
@@ -10,6 +9,7 @@ use crate::execute::availability::{Answers, Mark, Measured};
 use crate::execute::event::MemberStrip;
 use crate::plan::model::{Plan, StepId};
 use crate::spec::model::Probe;
+use crate::units::escape::escape;
 use crate::units::{MemberName, Span};
 
 /// A stall of the cluster that is told of while a run goes on.

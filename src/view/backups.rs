@@ -1,27 +1,8 @@
 //! Backups in a list.
 
-use serde::Serialize;
-
 use super::page::{Page, Style, Tone, cell};
 use super::words::{checks, count, grouped};
-use crate::units::{Bytes, ClusterName, MemberName, Revision, Version};
-
-/// One backup as its manifest tells.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct BackupSummary {
-    pub id: String,
-    pub cluster: ClusterName,
-    /// RFC 3339.
-    pub taken_at: String,
-    pub member: MemberName,
-    pub version: Version,
-    /// Of the v3 snapshot, where there is one.
-    pub revision: Option<Revision>,
-    pub size: Bytes,
-    /// What was checked, and how it came out.
-    pub checks: Vec<String>,
-    pub dir: String,
-}
+use crate::session::BackupSummary;
 
 /// Backups, each with where it is and how far it was verified.
 #[must_use]

@@ -5,10 +5,10 @@ use std::fmt::Write as _;
 use miette::{Diagnostic, GraphicalReportHandler, GraphicalTheme, Severity};
 use serde_json::{Value, json};
 
-use super::escape::escape_lines;
 use super::page::{Color, NARROWEST, Style, Tone, WIDEST, paint};
 use super::refusal::more_about;
 use super::words::count;
+use crate::units::escape::escape_lines;
 
 /// All reports, and how many there are.
 ///

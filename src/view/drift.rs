@@ -6,12 +6,13 @@ use serde_json::{Value, json};
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-use super::escape::escape;
 use super::json::JSON_FORMAT;
 use super::page::{Page, Style, Tone, cell};
-use super::words::{self, count, whole_second};
+use super::words::{self, count};
+use crate::drift::latest::Last;
 use crate::drift::{Drift, Finding, Outcome, Severity};
-use crate::watch::Last;
+use crate::units::escape::escape;
+use crate::units::whole_second;
 
 const LABEL: usize = 10;
 

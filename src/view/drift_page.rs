@@ -1,11 +1,11 @@
 //! The last look as a page of HTML, for `drift -every -listen`. No script, nothing from elsewhere.
 
 use super::drift::{headline, left_out, tally, whom};
-use super::escape::escape;
 use super::words::{lasting, span};
+use crate::drift::latest::Last;
 use crate::drift::{Drift, Severity};
 use crate::units::Span;
-use crate::watch::Last;
+use crate::units::escape::escape;
 
 /// How often a browser asks again, in seconds.
 const REFRESH: u32 = 60;

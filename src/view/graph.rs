@@ -4,7 +4,6 @@
 //! First the graph as data, then one of two languages. Texts become labels and nothing else: see `mermaid_label` and
 //! `dot_label`.
 
-use super::escape::escape;
 use super::phrases::{gate, undo, verb};
 use super::plan::{
     FORESEEN, alone, last_line, later_title, line_stands_before, no_return_rows, no_return_title, rung_title, title,
@@ -13,6 +12,7 @@ use super::plan::{
 use super::step::{headline, subject};
 use super::words::count;
 use crate::plan::model::{Gate, NoReturn, Plan, Rung, Step, Undo};
+use crate::units::escape::escape;
 
 /// Characters of a line of a label; longer ones are broken, at a space where there is one.
 const LABEL_COLUMNS: usize = 60;

@@ -13,10 +13,11 @@ use super::narrate::{Narrator, Pace, Utterance};
 use super::page::{Page, Style, Tone, cell};
 use super::phrases::{effect, effect_name};
 use super::summary::{RunSummary, row, write_availability, write_kept, write_steps, write_summary};
-use super::words::{count, milliseconds, whole_second};
+use super::words::{count, milliseconds};
 use crate::execute::event::{Event, UnexpectedLines};
-use crate::execute::journal::{Ending, Entry, Line, asked_to_stop_by};
+use crate::journal::{Ending, Entry, Line, asked_to_stop_by};
 use crate::plan::model::{Kind, Plan};
+use crate::units::whole_second;
 
 /// One run in a list.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]

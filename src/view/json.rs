@@ -3,8 +3,8 @@
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::escape::escape_json;
 use crate::plan::model::{Plan, Refusal};
+use crate::units::escape::escape_json;
 
 #[cfg(test)]
 #[path = "../../tests/docs/validate.rs"]

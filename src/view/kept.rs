@@ -4,10 +4,11 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use time::OffsetDateTime;
 
-use super::backups::{BackupSummary, write_backup};
+use super::backups::write_backup;
 use super::json::JSON_FORMAT;
 use super::page::{Page, Style, Tone, cell};
 use super::words::{count, lasting};
+use crate::session::BackupSummary;
 use crate::state::{Holder, LockSeen};
 use crate::units::{Advised, Bytes};
 

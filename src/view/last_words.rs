@@ -7,7 +7,7 @@ use super::page::Style;
 use super::phrases::{effect, title};
 use super::refusal::error_text;
 use crate::execute::event::Event;
-use crate::execute::journal::{Effect, EffectResult, Entry};
+use crate::journal::{Effect, EffectResult, Entry};
 use crate::plan::model::{Action, Operation, Plan};
 use crate::units::MemberName;
 
@@ -145,7 +145,7 @@ fn state_after(effect: &Effect, result: &EffectResult) -> Option<&'static str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::execute::journal::{Detail, JOURNAL_FORMAT, Line};
+    use crate::journal::{Detail, JOURNAL_FORMAT, Line};
     use crate::plan::model::Step;
     use crate::view::fixtures::upgrade;
 

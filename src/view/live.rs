@@ -10,12 +10,12 @@ use indicatif::{MultiProgress, ProgressBar, ProgressDrawTarget, ProgressStyle};
 use super::area::{Area, Size};
 use super::availability::{Climbed, Expected, legend, short_name, strip_line, time_line};
 use super::canvas::{BAR, Canvas};
-use super::escape::escape;
 use super::narrate::{Place, Utterance};
 use super::output::Output;
 use super::page::{NARROWEST, Style, WIDEST, paint};
 use crate::execute::event::MemberStrip;
 use crate::units::MemberName;
+use crate::units::escape::escape;
 
 /// What changed is drawn so often: enough to look alive, cheap over a slow link.
 const REDRAW: Duration = Duration::from_millis(125);
@@ -324,7 +324,7 @@ mod tests {
         live.drawn().tick();
     }
 
-    fn show_all(live: &Live, run: (Vec<crate::execute::event::Event>, crate::execute::journal::Ending)) {
+    fn show_all(live: &Live, run: (Vec<crate::execute::event::Event>, crate::journal::Ending)) {
         let mut narrator = Narrator::new(Some(&fixtures::upgrade()));
         for (second, event) in run.0.iter().enumerate() {
             for utterance in narrator.tell(event, Duration::from_secs(second as u64)) {

@@ -3,7 +3,6 @@
 //! Texts of specs and hosts become text and nothing else: see [`text`]. Long parts are folded, so that the steps and what
 //! stands in the way are seen at once.
 
-use super::escape::{escape, escape_lines};
 use super::phrases::verb;
 use super::plan::{
     FORESEEN, alone, checks_total, head_facts, last_line, later_title, line_stands_before, mixed_versions,
@@ -13,6 +12,7 @@ use super::restore::source_rows;
 use super::step::{headline, rows, settings_of};
 use super::words::{grouped, sentence, span};
 use crate::plan::model::{Action, CheckOutcome, CreateAction, Kind, Note, Plan, Rung, Step};
+use crate::units::escape::{escape, escape_lines};
 
 /// More entries than this of one list are folded.
 const MOST_UNFOLDED: usize = 5;

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::last_words::touched;
 use super::phrases::effect_name;
 use crate::execute::event::Event;
-use crate::execute::journal::{Effect, EffectResult, Entry};
+use crate::journal::{Effect, EffectResult, Entry};
 use crate::plan::model::{Action, Operation, Plan, StepId};
 use crate::units::{MemberName, Version};
 

@@ -5,9 +5,9 @@ use std::time::Duration;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-use super::escape::escape;
+use crate::drift::latest::Last;
 use crate::drift::{Drift, Outcome, Severity};
-use crate::watch::Last;
+use crate::units::escape::escape;
 
 /// What came of a look, for metrics.
 #[derive(Debug, Clone, Copy)]

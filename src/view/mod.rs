@@ -14,7 +14,6 @@ mod choices;
 mod diagnostic;
 mod drift;
 mod drift_page;
-mod escape;
 mod explain;
 mod graph;
 mod history;
@@ -58,14 +57,16 @@ mod strictness;
 #[cfg(test)]
 mod tests;
 
+pub use crate::session::BackupSummary;
+pub use crate::units::escape::{escape, escape_json, escape_lines, is_hidden};
+pub use crate::units::whole_second;
 pub use again::Again;
 pub use availability::Climbed;
-pub use backups::{BackupSummary, backups_text};
+pub use backups::backups_text;
 pub use choices::{choices_json, choices_text, nothing_json, nothing_text};
 pub use diagnostic::{diagnostics_json, diagnostics_text};
 pub use drift::{drift_json, drift_junit, drift_junit_failed, drift_markdown, drift_text, look_text};
 pub use drift_page::page_html;
-pub use escape::{escape, escape_json, escape_lines, is_hidden};
 pub use explain::{Explained, all_rules, explain_json, explain_text, names_json, names_text};
 pub use graph::{GraphKind, plan_graph};
 pub use history::{RunRecord, RunState, history_json, history_text, runs_json, runs_text};
@@ -96,4 +97,3 @@ pub use status::{status_json, status_text};
 #[cfg(test)]
 pub(crate) use strictness::let_through;
 pub use summary::{RunSummary, summary_text, unexpected_text};
-pub use words::whole_second;

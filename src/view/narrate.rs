@@ -11,7 +11,7 @@ use super::summary::not_read;
 use super::words::{self, count, grouped, milliseconds, transfer};
 use crate::execute::availability::Answers;
 use crate::execute::event::{Event, UnexpectedLines};
-use crate::execute::journal::{Detail, Effect, EffectResult, Entry, GateStage, KeysCompared, Line};
+use crate::journal::{Detail, Effect, EffectResult, Entry, GateStage, KeysCompared, Line};
 use crate::plan::model::{Action, FIRST_KEY, Plan, StepId};
 use crate::units::{Bytes, MemberName};
 

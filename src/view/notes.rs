@@ -5,12 +5,12 @@ use std::path::Path;
 use serde_json::{Value, json};
 
 use super::again::Again;
-use super::backups::BackupSummary;
-use super::escape::{escape, escape_lines};
 use super::json::JSON_FORMAT;
 use super::page::{Page, Style, Tone, paint};
 use super::plan::last_line;
 use crate::plan::model::{PLAN_FORMAT, Plan};
+use crate::session::BackupSummary;
+use crate::units::escape::{escape, escape_lines};
 
 /// Lines around a change that are shown with it.
 const CONTEXT_LINES: usize = 3;

@@ -6,8 +6,8 @@ use time::{Duration, OffsetDateTime};
 
 use super::drift::{headline, whom};
 use super::json::JSON_FORMAT;
+use crate::drift::change::{Change, Key, Sight};
 use crate::drift::{Drift, Finding, Severity};
-use crate::watch::change::{Change, Key, Sight};
 
 /// The change, for a webhook. `text` is one line for people, as chat programs take it.
 #[must_use]

@@ -3,7 +3,7 @@
 
 use console::measure_text_width;
 
-use super::escape::{escape, escape_lines};
+use crate::units::escape::{escape, escape_lines};
 
 /// Narrower than this is laid out as if it were this wide: the terminal then breaks the lines itself.
 pub const NARROWEST: usize = 40;

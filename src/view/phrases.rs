@@ -1,8 +1,8 @@
 //! Gates, operations and effects as sentences. Each wait is said with its bound.
 
 use super::words::{grouped, lasting, names, span};
-use crate::execute::journal::Effect;
 use crate::execute::member::{HAND_OVER_BOUND, copy_bound};
+use crate::journal::Effect;
 use crate::plan::model::{Action, FIRST_KEY, Gate, HandOver, MemberAction, Moment, Operation, Step, Undo};
 use crate::spec::model::OnFailure;
 use crate::units::{MemberName, Sha256, Span, Version};

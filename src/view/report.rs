@@ -16,8 +16,6 @@ use minijinja::{AutoEscape, Environment, UndefinedBehavior};
 use serde_json::{Value, json};
 
 use super::again::Again;
-use super::backups::BackupSummary;
-use super::escape::{escape, escape_json, escape_lines};
 use super::history::{RunRecord, summary};
 use super::narrate::{Narrator, Pace, Utterance};
 use super::page::Tone;
@@ -30,9 +28,11 @@ use super::step::{headline, rows};
 use super::summary::{RunSummary, ending_sentence, runs_as_before, use_of_points, way_back};
 use super::words::{grouped, lasting, milliseconds, sentence};
 use crate::execute::event::{Event, UnexpectedLines};
-use crate::execute::journal::{Ending, Line};
+use crate::journal::{Ending, Line};
 use crate::plan::model::{Kind, NoReturn, Plan, Rung};
+use crate::session::BackupSummary;
 use crate::units::Version;
+use crate::units::escape::{escape, escape_json, escape_lines};
 
 const TEMPLATE: &str = include_str!("report/report.html.j2");
 

@@ -9,7 +9,6 @@ use time::OffsetDateTime;
 
 use super::again::Again;
 use super::availability::{Climbed, Expected, answers_sentence};
-use super::escape::escape;
 use super::history::{RunState, ended};
 use super::json::{JSON_FORMAT, json_line};
 use super::live::Live;
@@ -19,8 +18,9 @@ use super::output::Output;
 use super::page::{Style, paint};
 use super::summary::{RunSummary, summary_text};
 use crate::execute::event::Event;
-use crate::execute::journal::{Ending, Entry, Line};
+use crate::journal::{Ending, Entry, Line};
 use crate::plan::model::Plan;
+use crate::units::escape::escape;
 
 /// A wait that is shorter is not told of in a log.
 const WORTH_A_LINE: Duration = Duration::from_secs(1);

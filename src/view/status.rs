@@ -5,11 +5,12 @@ use serde_json::{Value, json};
 use super::drift::write_finding;
 use super::json::JSON_FORMAT;
 use super::page::{Page, Style, Tone, cell};
-use super::words::{count, grouped, whole_second};
+use super::words::{count, grouped};
 use crate::drift::Check;
 use crate::drift::status::{MemberStatus, Role, Status};
 use crate::plan::NO_SPACE;
 use crate::units::Bytes;
+use crate::units::whole_second;
 
 const NAME: usize = 2;
 const LABEL: usize = 9;

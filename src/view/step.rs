@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use super::escape::escape;
 use super::page::{Page, Tone, cell};
 use super::phrases::{gates, joined, operation, undo, verb};
 use super::restore::{expected, laid};
@@ -13,6 +12,7 @@ use crate::plan::model::{
     ReleasePin, ReplaceAction, Replacement, ReplacementPhase, Role, Step, StepId, Undo,
 };
 use crate::spec::model::Verify;
+use crate::units::escape::escape;
 use crate::units::{MemberName, Version};
 
 /// Where the number of a step stands.

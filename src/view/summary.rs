@@ -12,7 +12,7 @@ use super::phrases::{effect, effect_name, title};
 use super::words::{checks, count, grouped, lasting, listed, milliseconds};
 use crate::execute::availability::{Answers, Measured};
 use crate::execute::event::{Event, KnownCause, UnexpectedLines};
-use crate::execute::journal::{Detail, Effect, EffectResult, Ending, Entry, Line};
+use crate::journal::{Detail, Effect, EffectResult, Ending, Entry, Line};
 use crate::plan::model::{Action, Kind, Plan, StepId};
 use crate::units::{Bytes, MemberName, RaftIndex, Revision, Version};
 

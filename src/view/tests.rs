@@ -11,7 +11,7 @@ use time::OffsetDateTime;
 
 use super::*;
 use crate::execute::event::{Event, MemberStrip};
-use crate::execute::journal::Ending;
+use crate::journal::Ending;
 use crate::plan::model::Plan;
 use crate::units::{Bytes, Revision};
 
@@ -345,7 +345,7 @@ fn a_reader_that_goes_away_does_not_stop_the_work() {
 }
 
 /// The lines of a run's journal.
-fn lines_of(run: (Vec<Event>, Ending)) -> Vec<crate::execute::journal::Line> {
+fn lines_of(run: (Vec<Event>, Ending)) -> Vec<crate::journal::Line> {
     let lines = run.0.into_iter().filter_map(|event| match event {
         Event::Journal(line) => Some(line),
         _ => None,

@@ -65,15 +65,6 @@ pub fn milliseconds(ms: u64) -> String {
     lasting(Duration::from_millis(ms))
 }
 
-/// A moment without parts of a second: `2026-01-02T03:04:05Z` of `2026-01-02T03:04:05.678Z`.
-pub fn whole_second(moment: &str) -> String {
-    let parts = moment.strip_suffix('Z').and_then(|moment| moment.split_once('.'));
-    match parts {
-        Some((whole, part)) if part.bytes().all(|byte| byte.is_ascii_digit()) => format!("{whole}Z"),
-        _ => moment.to_owned(),
-    }
-}
-
 /// `1 member`, `3 members`.
 pub fn count(number: usize, one: &str, many: &str) -> String {
     let noun = if number == 1 { one } else { many };

@@ -4,13 +4,11 @@
 //! of them is kept but the last one: memory does not grow with time. When to look and what is to be told is decided by
 //! pure functions ([`schedule`], [`change`]); this room knows nothing of hosts and changes nothing.
 
-pub mod change;
 mod schedule;
 mod send;
 mod serve;
 #[cfg(test)]
 mod tests;
-mod trouble;
 
 use std::io::ErrorKind;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -22,17 +20,17 @@ use tokio::net::TcpListener;
 use tokio::sync::watch;
 
 use crate::drift::Drift;
+pub use crate::drift::change;
+use crate::drift::latest::LONGEST_LOOK;
+pub use crate::drift::latest::{Counts, Last};
 use crate::spec::model::DriftPolicy;
 use crate::units::{ClusterName, Span};
 use change::Told;
 use send::Sender;
 
 #[cfg(test)]
-pub use trouble::WatchRule;
-pub use trouble::{RULES, Trouble};
-
-/// A look is given up after this: each of its waits is bounded as well.
-const LONGEST_LOOK: Duration = Duration::from_secs(300);
+pub use crate::drift::trouble::WatchRule;
+pub use crate::drift::trouble::{RULES, Trouble};
 
 /// What came of a look.
 #[derive(Debug, Clone)]
@@ -43,25 +41,6 @@ pub struct Look {
     pub policy: Option<DriftPolicy>,
     /// What was found, or why nobody could look.
     pub drift: Result<Drift, Trouble>,
-}
-
-/// The last look, and what is counted since the start.
-#[derive(Debug, Clone)]
-pub struct Last {
-    pub cluster: Option<ClusterName>,
-    pub drift: Result<Drift, Trouble>,
-    pub took: Duration,
-    pub at: OffsetDateTime,
-    pub counts: Counts,
-}
-
-/// Since the start.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Counts {
-    pub looks: u64,
-    pub failed_looks: u64,
-    pub notices: u64,
-    pub failed_notices: u64,
 }
 
 /// What the pages are made of; by the loop, for whoever asks.

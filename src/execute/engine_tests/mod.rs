@@ -11,7 +11,7 @@ use proptest::prelude::*;
 
 use crate::execute::engine::{Directive, Engine};
 use crate::execute::event::Event;
-use crate::execute::journal::{Detail, Effect, EffectResult, Ending, Entry, GateStage, JOURNAL_FORMAT, Line};
+use crate::journal::{Detail, Effect, EffectResult, Ending, Entry, GateStage, JOURNAL_FORMAT, Line};
 use crate::plan::model::{Action, Gate, GoesOn, Operation, Plan, StepId};
 use crate::spec::model::OnFailure;
 use crate::units::MemberName;

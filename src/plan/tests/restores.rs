@@ -8,7 +8,7 @@ use insta::assert_snapshot;
 
 use super::builders::*;
 use crate::execute::engine::effects;
-use crate::execute::journal::Effect;
+use crate::journal::Effect;
 use crate::plan::model::{
     Action, Gate, Plan, Proof, Refusal, Replacement, ReplacementPhase, RestoreSource, SavedV2, SavedV3, SnapshotFile,
 };

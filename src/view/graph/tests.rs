@@ -6,7 +6,7 @@ use insta::assert_snapshot;
 use regex::Regex;
 
 use super::*;
-use crate::view::escape::is_hidden;
+use crate::units::escape::is_hidden;
 use crate::view::fixtures;
 use crate::view::hostile::{HOSTILE, climb, hostile_everywhere};
 

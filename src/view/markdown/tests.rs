@@ -5,7 +5,7 @@ use proptest::prelude::*;
 use pulldown_cmark::{Event, Options, Parser, Tag};
 
 use super::*;
-use crate::view::escape::is_hidden;
+use crate::units::escape::is_hidden;
 use crate::view::fixtures;
 use crate::view::hostile::{HOSTILE, climb, hostile_everywhere};
 

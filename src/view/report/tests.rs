@@ -7,9 +7,9 @@ use serde_json::json;
 
 use super::*;
 use crate::execute::event::{KnownCause, LogLine};
-use crate::execute::journal::{Detail, EffectResult, Entry, JOURNAL_FORMAT};
+use crate::journal::{Detail, EffectResult, Entry, JOURNAL_FORMAT};
 use crate::plan::model::StepId;
-use crate::view::escape::is_hidden;
+use crate::units::escape::is_hidden;
 use crate::view::hostile::{HOSTILE, hostile_everywhere, put};
 use crate::view::{fixtures, runs};
 

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-use crate::execute::journal::{EffectResult, Entry, GateStage, Line};
+use crate::journal::{EffectResult, Entry, GateStage, Line};
 use crate::plan::model::{Plan, StepId};
 use crate::units::MemberName;
 use crate::view::phrases::{effect_name, title};
@@ -101,7 +101,7 @@ fn bars(plan: Option<&Plan>, lines: &[Line]) -> Vec<Bar> {
                 (about(step), step, what.to_owned(), "failed", *waited_ms)
             }
             Entry::Outcome { step, effect, result, took_ms } => {
-                let is_undo = matches!(effect, crate::execute::journal::Effect::PutBack { .. });
+                let is_undo = matches!(effect, crate::journal::Effect::PutBack { .. });
                 let kind = match result {
                     EffectResult::Failed { .. } | EffectResult::Refused { .. } => "failed",
                     EffectResult::Skipped { .. } | EffectResult::AlreadyDone { .. } => "wait",

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use crate::execute::journal::{Detail, Effect, EffectResult, Entry, GateStage, Line};
+use crate::journal::{Detail, Effect, EffectResult, Entry, GateStage, Line};
 use crate::plan::model::{Action, Plan};
 use crate::units::MemberName;
 

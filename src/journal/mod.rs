@@ -2,11 +2,13 @@
 //!
 //! The same entries drive the engine, and are the events that the view shows.
 
+pub(crate) mod availability;
+
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::execute::availability::Answers;
+use self::availability::Answers;
 use crate::plan::model::{Operation, StepId};
 use crate::units::{Advised, Bytes, MemberId, MemberName, Minor, RaftIndex, Revision, Sha256, Version};
 

@@ -1,6 +1,6 @@
 //! What a service tells besides what it sees: that nobody could look, or that somebody was not told.
 
-use super::LONGEST_LOOK;
+use super::latest::LONGEST_LOOK;
 use crate::units::{RuleKind, rules};
 
 rules! {
@@ -37,7 +37,7 @@ impl Trouble {
         }
     }
 
-    pub(super) fn late() -> Self {
+    pub(crate) fn late() -> Self {
         Self {
             rule: WatchRule::LookInTime.name().to_owned(),
             seen: format!("the look was not done after {} s", LONGEST_LOOK.as_secs()),
@@ -45,7 +45,7 @@ impl Trouble {
         }
     }
 
-    pub(super) fn not_told(seen: String) -> Self {
+    pub(crate) fn not_told(seen: String) -> Self {
         let todo = "see that the drift block names the right place, and that it can be reached from here; this is told again \
                     after the next look";
         Self { rule: WatchRule::NoticeTaken.name().to_owned(), seen, todo: vec![todo.to_owned()] }

@@ -1,0 +1,34 @@
+//! Answers of etcd that are also stored in plans and journals.
+
+use serde::{Deserialize, Serialize};
+
+use crate::units::{MemberId, Revision};
+
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct ListedMember {
+    pub id: MemberId,
+    /// Empty for a member that was added and has never started.
+    pub name: String,
+    pub peer_urls: Vec<String>,
+    pub client_urls: Vec<String>,
+    pub is_learner: bool,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Alarm {
+    pub member: MemberId,
+    /// `NOSPACE`, `CORRUPT`.
+    pub kind: String,
+}
+
+impl Alarm {
+    /// A database has reached its quota: the cluster takes no writes until this is disarmed.
+    pub const NO_SPACE: &str = "NOSPACE";
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HashKv {
+    pub revision: Revision,
+    pub hash: u32,
+    pub compact_revision: Revision,
+}

@@ -1,0 +1,10 @@
+//! RFC 3339 timestamps, as they are shown.
+
+/// A moment without parts of a second: `2026-01-02T03:04:05Z` of `2026-01-02T03:04:05.678Z`.
+pub fn whole_second(moment: &str) -> String {
+    let parts = moment.strip_suffix('Z').and_then(|moment| moment.split_once('.'));
+    match parts {
+        Some((whole, part)) if part.bytes().all(|byte| byte.is_ascii_digit()) => format!("{whole}Z"),
+        _ => moment.to_owned(),
+    }
+}
