@@ -1,7 +1,7 @@
 //! `quorate apply`: does what is planned now, after asking, or what a saved plan says.
 
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use super::approve::Request;
 use super::args::ApplyArgs;
@@ -14,6 +14,7 @@ use crate::execute::event::Event;
 use crate::journal::Ending;
 use crate::plan::file;
 use crate::plan::model::Plan;
+use crate::session::upgrade_path::{self, Completed, Frontend, PathEvent, PathOutcome};
 use crate::session::{CommandRule, Session};
 use crate::units::{MemberName, Span, Version};
 use crate::view::{Climbed, applying_text, json_line, plan_json, plan_text, rung_text};
@@ -62,7 +63,7 @@ async fn saved(plan: Plan, path: &Path, context: &Context) -> Result<Exit, Failu
     reporter.close();
     let live = live?;
     // A saved plan that was cut short no longer fits: what goes on is the spec.
-    climb(context, &session, plan, live).await
+    apply_all(context, &session, plan, live).await
 }
 
 async fn fresh(args: &ApplyArgs, context: &Context) -> Result<Exit, Failure> {
@@ -87,7 +88,7 @@ async fn fresh(args: &ApplyArgs, context: &Context) -> Result<Exit, Failure> {
     if !plan.is_empty() && !args.auto_approve {
         approve::ask(context, &session, (&plan, &live), &request(args)).await?;
     }
-    climb(context, &session, plan, live).await
+    apply_all(context, &session, plan, live).await
 }
 
 fn show(context: &Context, plan: &Plan) {
@@ -98,49 +99,54 @@ fn show(context: &Context, plan: &Plan) {
     }
 }
 
-/// The plan, and then, one after the other, the rungs that it foresaw: each planned on a fresh look, under the one approval.
-async fn climb(context: &Context, session: &Session, mut plan: Plan, mut live: Live) -> Result<Exit, Failure> {
-    let signals = Signals::listen()?;
-    let goal = plan.goal().clone();
-    let began = Instant::now();
-    let mut climbed = Climbed::default();
-    loop {
-        if plan.is_empty() {
-            return Ok(Exit::Success);
-        }
-        let ending = run_one(context, session, &plan, live, &signals, climbed).await?;
-        climbed = Climbed { rungs: climbed.rungs + 1, took: began.elapsed() };
-        let (Ending::Succeeded, Some(next)) = (&ending, plan.later.first()) else {
-            if ending == Ending::Succeeded && climbed.rungs > 1 {
-                let took = Span::from(Duration::from_secs(climbed.took.as_secs()));
-                say(context, format!("{} rungs to {goal} done in {took}", climbed.rungs));
+async fn apply_all(context: &Context, session: &Session, plan: Plan, live: Live) -> Result<Exit, Failure> {
+    let terminal = Terminal { context, session, signals: Signals::listen()? };
+    match upgrade_path::apply(&terminal, plan, live).await? {
+        PathOutcome::Ended(ending) => Ok(Exit::of(&ending)),
+        PathOutcome::Unapproved { approved, planned } => Err(another_way(&planned, &approved)),
+    }
+}
+
+struct Terminal<'a> {
+    context: &'a Context,
+    session: &'a Session,
+    signals: Signals,
+}
+
+impl Frontend for Terminal<'_> {
+    type Error = Failure;
+
+    async fn plan(&self) -> Result<Planned, Failure> {
+        super::plan::make(self.context, self.session).await
+    }
+
+    async fn run(&self, plan: &Plan, live: Live, Completed { rungs, took }: Completed) -> Result<Ending, Failure> {
+        run_one(self.context, self.session, plan, live, &self.signals, Climbed { rungs, took }).await
+    }
+
+    fn report(&self, event: PathEvent<'_>) {
+        let (context, screen) = (self.context, &self.context.screen);
+        match event {
+            PathEvent::Soaking { next, duration } => {
+                say(context, format!("the rung to {next} begins in {duration} (rung_soak)"));
             }
-            return Ok(Exit::of(&ending));
-        };
-        let foreseen = next.to.clone();
-        let soak = plan.declared.rollout.rung_soak;
-        if !soak.is_zero() {
-            say(context, format!("the rung to {foreseen} begins in {soak} (rung_soak)"));
-            if let Some(signal) = signals.rest(soak.duration()).await {
-                return Ok(Exit::of(&Ending::Interrupted { signal }));
+            PathEvent::NextRung(plan) => match screen.format {
+                Format::Json => show(context, plan),
+                Format::Human => screen.out.write(&rung_text(plan, screen.style())),
+            },
+            PathEvent::Finished { goal, completed } => {
+                let took = Span::from_secs(completed.took.as_secs());
+                say(context, format!("{} rungs to {goal} done in {took}", completed.rungs));
             }
         }
-        let Planned { plan: next, live: open } = super::plan::make(context, session).await?;
-        (plan, live) = (next, open);
-        plan.stop_at(goal.minor());
-        if plan.summary.to != foreseen {
-            live.close().await;
-            return Err(another_way(&plan, &foreseen));
-        }
-        // Between two runs nothing is in hand.
-        if let Some(signal) = signals.asked() {
-            live.close().await;
-            return Ok(Exit::of(&Ending::Interrupted { signal }));
-        }
-        match context.screen.format {
-            Format::Json => show(context, &plan),
-            Format::Human => context.screen.out.write(&rung_text(&plan, context.screen.style())),
-        }
+    }
+
+    async fn sleep(&self, duration: Duration) -> Option<String> {
+        self.signals.rest(duration).await
+    }
+
+    fn pending_signal(&self) -> Option<String> {
+        self.signals.asked()
     }
 }
 
@@ -152,12 +158,11 @@ fn say(context: &Context, text: String) {
 }
 
 /// Nobody has approved of this.
-fn another_way(plan: &Plan, foreseen: &Version) -> Failure {
+fn another_way(planned: &Version, foreseen: &Version) -> Failure {
     Failure::Ruled {
         rule: CommandRule::Approved,
         message: format!(
-            "the next rung was to lead to {foreseen}; by what is there now it leads to {}: nobody has approved that",
-            plan.summary.to
+            "the next rung was to lead to {foreseen}; by what is there now it leads to {planned}: nobody has approved that"
         ),
         todo: vec!["`quorate plan` shows what is left; `quorate apply` goes on".to_owned()],
     }

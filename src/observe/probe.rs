@@ -9,7 +9,17 @@ use crate::observe::records::{self, RecordError};
 use crate::observe::{systemd, text};
 use crate::spec::model::{Member, Runtime};
 
-pub const SCRIPT: &str = include_str!("probe.sh");
+/// One script, so that an observation costs one round trip.
+pub const SCRIPT: &str = concat!(
+    include_str!("probe/common.sh"),
+    include_str!("probe/processes.sh"),
+    include_str!("probe/systemd.sh"),
+    include_str!("probe/process-runtime.sh"),
+    include_str!("probe/data.sh"),
+    include_str!("probe/files.sh"),
+    include_str!("probe/exit.sh"),
+    include_str!("probe/main.sh"),
+);
 
 #[derive(Debug, thiserror::Error)]
 pub enum ProbeError {

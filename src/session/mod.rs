@@ -5,12 +5,13 @@
 //! no rules of its own, and prints nothing.
 
 mod backup;
+mod baseline;
 mod choose;
 mod clean;
 mod connect;
 mod drift;
 mod error;
-mod held;
+mod history;
 mod import;
 mod locks;
 mod packages;
@@ -23,6 +24,7 @@ mod rollback;
 mod rules;
 mod run;
 mod shelves;
+pub(crate) mod upgrade_path;
 
 use std::path::{Path, PathBuf};
 

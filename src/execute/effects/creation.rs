@@ -1,0 +1,117 @@
+//! Creates members, and starts them together.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use futures_util::future::join_all;
+use tokio::sync::Mutex;
+use tokio::task::JoinHandle;
+
+use crate::execute::ExecuteError;
+use crate::execute::compare;
+use crate::execute::downgrade;
+use crate::execute::event::Event;
+use crate::execute::logs::Logs;
+use crate::execute::looks::Looks;
+use crate::execute::member;
+use crate::execute::outstanding::Outstanding;
+use crate::execute::put_back::put_back;
+use crate::execute::readd;
+use crate::execute::replace;
+use crate::execute::restore;
+use crate::execute::settings;
+use crate::execute::take_backup;
+use crate::execute::wait::millis;
+use crate::execute::world::{MemberWorld, World, pin};
+use crate::execute::{first_write, raft_snapshots, v2_keys};
+use crate::host::{Sent, TRANSFER_STALL};
+use crate::journal::{Detail, Effect, EffectResult};
+use crate::knowledge::Knowledge;
+use crate::observe::inventory::{OptionFact, OptionSource};
+use crate::plan::model::{Action, CreateAction, MemberAction, Operation, Plan, Step, StepId};
+use crate::runtime::{
+    FLUSH_DEADLINE, PREFLIGHT_DEADLINE, Preflight, PreflightOutcome, PreparedSwap, Program, RollbackPoint, Room,
+    Staged, StartOutcome, StopOutcome, Templates, create, discard_swap, flush_rollback_point, preflight,
+    seal_rollback_point, stage, start, stop,
+};
+use crate::units::{Advised, Bytes, MemberName, Version};
+
+use super::{NONE_CAME_UP, Performer, done};
+
+/// How long members that were just created are watched before the gates take over.
+const CREATED_START_WATCH: Duration = Duration::from_millis(300);
+
+/// How long a member that was told to stop may still be there: a leader tries for seven seconds to hand leadership over.
+const LONGEST_FAREWELL: Duration = Duration::from_secs(15);
+
+impl Performer<'_> {
+    pub(super) async fn create(&self, action: &CreateAction) -> Result<EffectResult, ExecuteError> {
+        let member = self.world.member(&action.member)?;
+        create(&member.host, &action.spec, &Templates::default()).await?;
+        Ok(done(Detail::Nothing))
+    }
+
+    /// Members of a new cluster wait for each other: they are started at once.
+    pub(super) async fn start_together(
+        &self,
+        step: &Step,
+        looks: &mut Looks<'_>,
+    ) -> Result<EffectResult, ExecuteError> {
+        let Action::StartTogether { members } = &step.action else {
+            return Err(ExecuteError::WrongStep { step: step.id });
+        };
+        for name in members {
+            looks.forget(name);
+        }
+        let each = members.iter().map(async |name| {
+            let member = self.world.member(name)?;
+            let stop_timeout = self.world.cluster.rollout.stop_timeout.duration();
+            Ok::<_, ExecuteError>((name, start_one_of_all(name, member, stop_timeout).await?))
+        });
+        let mut deaths = Vec::new();
+        for outcome in join_all(each).await {
+            if let (name, StartOutcome::Died(death)) = outcome? {
+                deaths.push((name, death));
+            }
+        }
+        let none = if deaths.len() == members.len() { NONE_CAME_UP } else { "" };
+        match deaths.into_iter().next() {
+            Some((name, death)) => {
+                Ok(EffectResult::failed(&format!("{none}{}", member::obituary(name, &death)), death.log))
+            }
+            None => Ok(done(Detail::Nothing)),
+        }
+    }
+}
+
+/// One that runs already may be on its way down: it answers no more, and ends in a moment. Then it is started again. So is one that
+/// its host has started before the binary was replaced that belongs to its data.
+async fn start_one_of_all(
+    name: &MemberName,
+    member: &MemberWorld,
+    stop_timeout: Duration,
+) -> Result<StartOutcome, ExecuteError> {
+    let begun = Instant::now();
+    loop {
+        let outcome = start(&member.host, &member.site, CREATED_START_WATCH).await?;
+        let running = match &outcome {
+            StartOutcome::Running(started) if started.already => Some(started),
+            _ => None,
+        };
+        if running.is_some_and(|started| started.exe_replaced) {
+            member.client.close().await;
+            if let StopOutcome::StillAlive { pid, waited, suspended } =
+                stop(&member.host, &member.site, stop_timeout, Room::Whatever).await?
+            {
+                return Err(ExecuteError::WouldNotStop { member: name.clone(), pid, waited, suspended });
+            }
+            continue;
+        }
+        let runs_already = running.is_some();
+        if !runs_already || begun.elapsed() > LONGEST_FAREWELL || member.client.version().await.is_ok() {
+            return Ok(outcome);
+        }
+        tokio::time::sleep(CREATED_START_WATCH).await;
+    }
+}

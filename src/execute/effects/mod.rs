@@ -1,0 +1,252 @@
+//! Performs the effects that the engine asks for, by dispatching each to the module that implements it.
+
+mod creation;
+mod staging;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use futures_util::future::join_all;
+use tokio::sync::Mutex;
+use tokio::task::JoinHandle;
+
+use crate::execute::ExecuteError;
+use crate::execute::compare;
+use crate::execute::downgrade;
+use crate::execute::event::Event;
+use crate::execute::logs::Logs;
+use crate::execute::looks::Looks;
+use crate::execute::member;
+use crate::execute::outstanding::Outstanding;
+use crate::execute::put_back::put_back;
+use crate::execute::readd;
+use crate::execute::replace;
+use crate::execute::restore;
+use crate::execute::settings;
+use crate::execute::take_backup;
+use crate::execute::wait::millis;
+use crate::execute::world::{MemberWorld, World, pin};
+use crate::execute::{first_write, raft_snapshots, v2_keys};
+use crate::host::{Sent, TRANSFER_STALL};
+use crate::journal::{Detail, Effect, EffectResult};
+use crate::knowledge::Knowledge;
+use crate::observe::inventory::{OptionFact, OptionSource};
+use crate::plan::model::{Action, CreateAction, MemberAction, Operation, Plan, Step, StepId};
+use crate::runtime::{
+    FLUSH_DEADLINE, PREFLIGHT_DEADLINE, Preflight, PreflightOutcome, PreparedSwap, Program, RollbackPoint, Room,
+    Staged, StartOutcome, StopOutcome, Templates, create, discard_swap, flush_rollback_point, preflight,
+    seal_rollback_point, stage, start, stop,
+};
+use crate::units::{Advised, Bytes, MemberName, Version};
+
+/// How the failure begins where all members ended as they were started: none of them has served.
+pub const NONE_CAME_UP: &str = "no member came up: ";
+
+/// Performs effects. Keeps between them only what makes a later one quicker; nothing that a resume would miss.
+pub struct Performer<'a> {
+    pub(super) plan: &'a Plan,
+    pub(super) world: &'a World,
+    pub(super) run: &'a str,
+    pub(super) events: &'a (dyn Fn(Event) + Send + Sync),
+    /// Swaps that need one rename only.
+    pub(super) prepared: BTreeMap<MemberName, PreparedSwap>,
+    /// What the staged binary of a member was when its digest was checked, by the version.
+    pub(super) staged: BTreeMap<(MemberName, Version), String>,
+    /// Flag parsers that were tried right after their host got the release.
+    tried: BTreeMap<MemberName, (PreflightOutcome, u32)>,
+    /// Rollback points that are not on the disk yet.
+    unflushed: Vec<(MemberName, RollbackPoint)>,
+    /// Members whose new binary this run has put in place, and its version.
+    pub(super) taken: BTreeMap<MemberName, Version>,
+    /// When members were told to stop: from then on the cluster went on without them.
+    pub(super) stopped_at: BTreeMap<MemberName, String>,
+    /// Those that are on their way there: what could not be done, in words.
+    flushing: Vec<JoinHandle<Option<String>>>,
+    /// Held by whoever puts one there: a member whose disk is busy answers late, and the others need to be quick then.
+    busy_disk: Arc<Mutex<()>>,
+    logs: Logs,
+}
+
+impl<'a> Performer<'a> {
+    pub fn new(plan: &'a Plan, world: &'a World, run: &'a str, events: &'a (dyn Fn(Event) + Send + Sync)) -> Self {
+        Self {
+            plan,
+            world,
+            run,
+            events,
+            prepared: BTreeMap::new(),
+            taken: BTreeMap::new(),
+            staged: BTreeMap::new(),
+            tried: BTreeMap::new(),
+            unflushed: Vec::new(),
+            stopped_at: BTreeMap::new(),
+            flushing: Vec::new(),
+            busy_disk: Arc::default(),
+            logs: Logs::default(),
+        }
+    }
+
+    /// Tells what was logged since and is neither expected nor harmless.
+    pub async fn tell_unexpected_log_lines(&self) {
+        self.logs.tell_unexpected(self.world, self.plan, self.events).await;
+    }
+
+    /// Once the last member is done: copies that were made get onto the disk, while the run waits for something else.
+    pub fn begin_flush(&mut self) {
+        for (name, point) in std::mem::take(&mut self.unflushed) {
+            let Ok(member) = self.world.member(&name) else { continue };
+            let (host, busy_disk) = (member.host.clone(), self.busy_disk.clone());
+            self.flushing.push(tokio::spawn(async move {
+                let _one_at_a_time = busy_disk.lock().await;
+                if let Err(error) = flush_rollback_point(&host, &point).await {
+                    return Some(format!("the rollback point of {name} is not known to be on the disk yet: {error}"));
+                }
+                let error = seal_rollback_point(&host, &point).await.err()?;
+                Some(format!("the rollback point of {name} has no digest by which a damage would be found: {error}"))
+            }));
+        }
+    }
+
+    /// Waits for what [`Self::begin_flush`] began.
+    pub async fn finish_flush(&mut self) {
+        let flushing = std::mem::take(&mut self.flushing);
+        if !flushing.is_empty() {
+            // One after the other: each may take all of its time.
+            let longest = FLUSH_DEADLINE.saturating_mul(u32::try_from(flushing.len()).unwrap_or(u32::MAX));
+            let what = "getting the rollback points onto the disks";
+            (self.events)(Event::takes_time(StepId(0), what, Some(longest)));
+        }
+        for flushed in join_all(flushing).await {
+            match flushed {
+                Ok(None) => {}
+                Ok(Some(problem)) => self.notice(problem),
+                Err(error) => self.notice(format!("a rollback point is not known to be on the disk yet: {error}")),
+            }
+        }
+    }
+
+    /// At the end of a run: what was laid beside a binary for a member whose turn did not come is taken away.
+    pub async fn tidy(&mut self) {
+        for name in std::mem::take(&mut self.prepared).into_keys() {
+            let Ok(member) = self.world.member(&name) else { continue };
+            if let Err(error) = discard_swap(&member.host, &member.site.binary).await {
+                self.notice(format!(
+                    "a new binary that was laid beside {} could not be removed: {error}",
+                    member.site.binary
+                ));
+            }
+        }
+    }
+
+    /// Does it, and says what came of it. Errors become results: the engine decides what they mean.
+    pub async fn perform(&mut self, step: &Step, effect: &Effect, looks: &mut Looks<'_>) -> EffectResult {
+        self.logs.mark(self.world).await;
+        if let Effect::Operate { member, operation: Operation::Start { .. } | Operation::StartJoining { .. } } = effect
+        {
+            self.logs.expect(member);
+        }
+        let result = match effect {
+            Effect::Stage => self.stage(step).await,
+            Effect::Preflight => self.preflight(step).await,
+            Effect::Prepare => member::prepare(self, step).await,
+            Effect::Backup => take_backup::take(self, step).await,
+            Effect::CompareData => {
+                let tell = (self.events, step.id);
+                compare::compare(self.world, tell, self.plan).await
+            }
+            Effect::RepairBinary => super::repair::repair_binary(self, step, looks).await,
+            Effect::FirstWrite => first_write::write(self, step).await,
+            Effect::DeleteV2Keys => v2_keys::delete(self, step).await,
+            Effect::TakeRaftSnapshots => raft_snapshots::take(self, step).await,
+            Effect::EnableDowngrade => downgrade::enable(self, step).await,
+            Effect::CancelDowngrade => downgrade::cancel(self, step).await,
+            Effect::ReadyData => replace::lay_all_ready(self, step).await,
+            Effect::AssembleData => restore::assemble_all(self, step).await,
+            Effect::LayRestored => restore::lay_all(self, step).await,
+            Effect::CompareRestored => restore::compare(self, step).await,
+            Effect::StopAll => replace::stop_all(self, step, looks).await,
+            Effect::MarkReplacement => replace::mark(self, step).await,
+            Effect::ReplaceData { .. } => replace::replace(self, step).await,
+            Effect::ReplaceBinary { .. } => replace::replace_binary(self, step, looks).await,
+            Effect::EndReplacement => replace::end(self, step).await,
+            Effect::Operate { operation, .. } => match &step.action {
+                Action::Member(action) => self.operate(step.id, action, operation, looks).await,
+                _ => Err(ExecuteError::WrongStep { step: step.id }),
+            },
+            Effect::Create { .. } => match &step.action {
+                Action::CreateMember(action) => self.create(action).await,
+                _ => Err(ExecuteError::WrongStep { step: step.id }),
+            },
+            Effect::StartTogether => self.start_together(step, looks).await,
+            Effect::PutBack { .. } => match &step.action {
+                Action::Member(action) => put_back(self, action, looks).await,
+                _ => Err(ExecuteError::WrongStep { step: step.id }),
+            },
+        };
+        result.unwrap_or_else(|error| EffectResult::failed(&error.to_string(), error.log()))
+    }
+
+    pub(super) fn notice(&self, text: String) {
+        let Advised { seen, advice } = Advised::of(&text);
+        let todo = if advice.is_empty() { String::new() } else { format!(" (do: {})", advice.join("; ")) };
+        (self.events)(Event::Notice { text: format!("{seen}{todo}") });
+    }
+
+    /// Tells how far a copy on a member's host is.
+    pub(super) fn copy_progress(
+        &self,
+        step: StepId,
+        member: &MemberName,
+        what: &str,
+        size: Bytes,
+        bound: Duration,
+    ) -> impl Fn(Bytes) + Send + Sync + use<'a> {
+        let (events, member, what) = (self.events, member.clone(), what.to_owned());
+        move |done| {
+            events(Event::Progress {
+                step,
+                member: Some(member.clone()),
+                what: what.clone(),
+                done,
+                total: Some(size),
+                bound_ms: Some(millis(bound)),
+                stall_ms: None,
+            });
+        }
+    }
+
+    pub(super) fn keep_unflushed(&mut self, member: &MemberName, point: RollbackPoint) {
+        self.unflushed.push((member.clone(), point));
+    }
+
+    async fn operate(
+        &mut self,
+        step: StepId,
+        action: &MemberAction,
+        operation: &Operation,
+        looks: &mut Looks<'_>,
+    ) -> Result<EffectResult, ExecuteError> {
+        self.world.member(&action.member)?.host.be_ready();
+        match operation {
+            Operation::HandOver { how } => member::hand_over(self, action, *how, looks).await,
+            Operation::Stop { timeout } => member::stop_member(self, action, *timeout, looks).await,
+            Operation::CopyDataDir { size, .. } => member::copy_data(self, step, action, *size, looks).await,
+            Operation::SwapBinary => member::swap(self, action, looks).await,
+            Operation::RewriteSettings => settings::rewrite(self, action).await,
+            Operation::Start { timeout } => member::start_member(self, action, *timeout, looks).await,
+            Operation::LeaveCluster => readd::leave(self, action, looks).await,
+            Operation::JoinCluster => readd::join(self, action, looks).await,
+            Operation::SetDataAside => readd::set_aside(self, action).await,
+            Operation::StartJoining { timeout } => readd::start(self, action, *timeout, looks).await,
+        }
+    }
+}
+
+pub(super) fn done(detail: Detail) -> EffectResult {
+    EffectResult::Done { detail }
+}
+
+pub(super) fn skipped(why: &str) -> EffectResult {
+    EffectResult::Skipped { why: why.to_owned() }
+}

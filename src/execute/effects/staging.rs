@@ -1,0 +1,233 @@
+//! Copies a release to the hosts, and has its binary check the options of each member.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use futures_util::future::join_all;
+use tokio::sync::Mutex;
+use tokio::task::JoinHandle;
+
+use crate::execute::ExecuteError;
+use crate::execute::compare;
+use crate::execute::downgrade;
+use crate::execute::event::Event;
+use crate::execute::logs::Logs;
+use crate::execute::looks::Looks;
+use crate::execute::member;
+use crate::execute::outstanding::Outstanding;
+use crate::execute::put_back::put_back;
+use crate::execute::readd;
+use crate::execute::replace;
+use crate::execute::restore;
+use crate::execute::settings;
+use crate::execute::take_backup;
+use crate::execute::wait::millis;
+use crate::execute::world::{MemberWorld, World, pin};
+use crate::execute::{first_write, raft_snapshots, v2_keys};
+use crate::host::{Sent, TRANSFER_STALL};
+use crate::journal::{Detail, Effect, EffectResult};
+use crate::knowledge::Knowledge;
+use crate::observe::inventory::{OptionFact, OptionSource};
+use crate::plan::model::{Action, CreateAction, MemberAction, Operation, Plan, Step, StepId};
+use crate::runtime::{
+    FLUSH_DEADLINE, PREFLIGHT_DEADLINE, Preflight, PreflightOutcome, PreparedSwap, Program, RollbackPoint, Room,
+    Staged, StartOutcome, StopOutcome, Templates, create, discard_swap, flush_rollback_point, preflight,
+    seal_rollback_point, stage, start, stop,
+};
+use crate::units::{Advised, Bytes, MemberName, Version};
+
+use super::{Performer, done};
+
+/// When the digest of a binary that is about to be tried was looked at: one that was kept since an earlier run may be another
+/// by now, and is not run then.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Checked {
+    JustNow,
+    Earlier,
+}
+
+impl Performer<'_> {
+    pub(super) async fn stage(&mut self, step: &Step) -> Result<EffectResult, ExecuteError> {
+        let Action::Stage { version, members, folder, programs } = &step.action else {
+            return Err(ExecuteError::WrongStep { step: step.id });
+        };
+        // Several members may live on one host: it is served once.
+        let mut hosts: BTreeMap<String, Vec<&MemberName>> = BTreeMap::new();
+        for name in members {
+            hosts.entry(self.world.member(name)?.host.label().to_owned()).or_default().push(name);
+        }
+        let tries_out = self.plan.steps().any(|step| matches!(step.action, Action::Preflight { .. }));
+        let shared: &Self = self;
+        let each = hosts.into_values().map(async |names| {
+            let staged = match names.first() {
+                Some(name) => shared.stage_on(step, name, version, folder, programs).await?,
+                None => Vec::new(),
+            };
+            let print = staged.iter().find(|program| program.path.ends_with("/etcd")).map(|etcd| etcd.print.clone());
+            let prints: Vec<_> = names.iter().filter_map(|name| Some(((*name).clone(), print.clone()?))).collect();
+            // A host that has its release first need not wait for the others. What fails here is done again, and told,
+            // in its own step.
+            let mut tried = Vec::new();
+            for name in names.into_iter().filter(|_| tries_out) {
+                tried.extend(
+                    shared
+                        .preflight_on(name, version, Checked::JustNow)
+                        .await
+                        .ok()
+                        .map(|outcome| (name.clone(), outcome)),
+                );
+            }
+            let sent: Vec<Sent> = staged.iter().map(|program| program.sent).collect();
+            Ok::<_, ExecuteError>((sent, prints, tried))
+        });
+        let (mut bytes, mut already_there) = (0, 0);
+        let mut tried = BTreeMap::new();
+        let mut prints = BTreeMap::new();
+        for host in join_all(each).await {
+            let (sent, of_host, outcomes) = host?;
+            let whole = |sent: &Sent| if let Sent::Whole(bytes) = sent { bytes.0 } else { 0 };
+            bytes += sent.iter().map(whole).sum::<u64>();
+            already_there += u32::from(!sent.iter().any(|sent| matches!(sent, Sent::Whole(_))));
+            prints.extend(of_host.into_iter().map(|(name, print)| ((name, version.clone()), print)));
+            tried.extend(outcomes);
+        }
+        self.staged.extend(prints);
+        self.tried = tried;
+        Ok(done(Detail::Staged { bytes: Bytes(bytes), already_there }))
+    }
+
+    async fn stage_on(
+        &self,
+        step: &Step,
+        name: &MemberName,
+        version: &Version,
+        folder: &str,
+        wanted: &[String],
+    ) -> Result<Vec<Staged>, ExecuteError> {
+        let member = self.world.member(name)?;
+        let pin = pin(self.plan, version, &member.arch)?;
+        let dir = self.world.release_dir(pin)?;
+        let programs: Vec<Program> = pin
+            .binaries
+            .iter()
+            .filter(|(program, _)| wanted.contains(program))
+            .map(|(program, binary)| Program { name: program.clone(), local: dir.join(program), digest: binary.sha256 })
+            .collect();
+        let sent = std::sync::Mutex::new(BTreeMap::<String, u64>::new());
+        let sizes = pin.binaries.iter().filter(|(program, _)| wanted.contains(program));
+        let total = Bytes(sizes.map(|(_, binary)| binary.size.0).sum());
+        let progress = |program: &str, bytes: Bytes| {
+            let Ok(mut sent) = sent.lock() else { return };
+            sent.insert(program.to_owned(), bytes.0);
+            let done = Bytes(sent.values().sum());
+            let what = format!("etcd {version} to {name}");
+            (self.events)(Event::Progress {
+                step: step.id,
+                member: Some(name.clone()),
+                what,
+                done,
+                total: Some(total),
+                bound_ms: None,
+                stall_ms: Some(millis(TRANSFER_STALL)),
+            });
+        };
+        Ok(stage(&member.host, folder, version, &programs, &progress).await?)
+    }
+
+    pub(super) async fn preflight(&mut self, step: &Step) -> Result<EffectResult, ExecuteError> {
+        let Action::Preflight { version, members } = &step.action else {
+            return Err(ExecuteError::WrongStep { step: step.id });
+        };
+        let tried = std::mem::take(&mut self.tried);
+        let untried = members.iter().filter(|name| !tried.contains_key(*name));
+        let asked = ("the new binary's word on the options of members", PREFLIGHT_DEADLINE);
+        let asked = Outstanding::new((self.events, step.id), asked, untried);
+        let each = members.iter().map(async |name| match tried.get(name) {
+            Some(outcome) => (name, Ok(outcome.clone())),
+            None => {
+                let is_known = self.staged.contains_key(&(name.clone(), version.clone()));
+                let checked = if is_known { Checked::JustNow } else { Checked::Earlier };
+                (name, asked.of(name, self.preflight_on(name, version, checked)).await)
+            }
+        });
+        let mut accepted = Vec::new();
+        let mut complaints = Vec::new();
+        let mut todo = BTreeSet::new();
+        for (name, outcome) in join_all(each).await {
+            let (outcome, arguments) = outcome?;
+            let (complaint, fix) = match outcome {
+                PreflightOutcome::Accepted { .. } => {
+                    accepted.push((name.clone(), arguments));
+                    continue;
+                }
+                PreflightOutcome::Rejected { code, complaint } => (
+                    format!("{name}: etcd {version} would exit with {code}: {complaint}"),
+                    "take away, or correct, what the new version does not accept",
+                ),
+                PreflightOutcome::WrongVersion { printed } => (
+                    format!("{name}: the staged binary says it is {printed}, not {version}"),
+                    "see what the archive holds that `release` in the spec names: its etcd is another version",
+                ),
+                PreflightOutcome::NotRunnable { code, said } => (
+                    format!("{name}: the staged binary does not run there (status {code}): {said}"),
+                    "see why that binary does not run there: it is of another platform, lacks a library, or its file \
+                     system is mounted noexec",
+                ),
+            };
+            complaints.push(complaint);
+            todo.insert(format!("{fix} (no member was touched)"));
+        }
+        if complaints.is_empty() {
+            return Ok(done(Detail::Preflight { accepted }));
+        }
+        Ok(EffectResult::Failed { reason: complaints.join("; "), log: Vec::new(), todo: todo.into_iter().collect() })
+    }
+
+    async fn preflight_on(
+        &self,
+        name: &MemberName,
+        version: &Version,
+        checked: Checked,
+    ) -> Result<(PreflightOutcome, u32), ExecuteError> {
+        let member = self.world.member(name)?;
+        let changed = settings::args_after(self.plan, name).or_else(|| Some(&self.plan.creation_of(name)?.args));
+        let args = match changed {
+            Some(changed) => changed.clone(),
+            None => {
+                let facts = member.facts.as_ref().ok_or_else(|| ExecuteError::NotSeen { member: name.clone() })?;
+                let (at_start, options) = match &facts.next_start {
+                    Some(next) => (&next.args, &next.options),
+                    None => (&facts.args, &facts.options),
+                };
+                let variables = variables_as_arguments(options, version, &self.world.knowledge);
+                at_start.iter().cloned().chain(variables).collect()
+            }
+        };
+        let count = u32::try_from(args.len()).unwrap_or(u32::MAX);
+        let gets = self.plan.binary_for(name, version);
+        let usual = || crate::plan::layout::staged(&self.world.cluster.runtime, version, "etcd");
+        let try_out = Preflight {
+            binary: gets.map_or_else(usual, |binary| binary.staged.clone()),
+            sha256: gets.filter(|_| checked == Checked::Earlier).map(|binary| binary.new_sha256),
+            user: member.user.clone(),
+            args,
+            unsupported_arch: self.world.knowledge.features(version).unsupported_arch(&member.arch).map(str::to_owned),
+            wanted: version.clone(),
+        };
+        Ok((preflight(&member.host, &try_out).await?, count))
+    }
+}
+
+/// A server that is only asked for its version reads no variable: what it thinks of their values, it says of arguments.
+fn variables_as_arguments<'o>(
+    options: &'o [OptionFact],
+    version: &'o Version,
+    knowledge: &'o Knowledge,
+) -> impl Iterator<Item = String> + 'o {
+    // A variable that is no option (ETCD_OPTS, ETCD_VERSION) is passed over by the server, with a warning.
+    let is_read = |option: &&OptionFact| {
+        option.effective && option.source == OptionSource::Environment && knowledge.has_flag(&option.name, version)
+    };
+    options.iter().filter(is_read).map(|option| format!("--{}={}", option.name, option.value))
+}

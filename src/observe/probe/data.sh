@@ -1,0 +1,232 @@
+# Reports data directories, their disks and their rollback points.
+
+# The nearest folder above that exists: for the free space of what is not there yet.
+nearest() {
+    near=$1
+    while [ ! -e "$near" ]; do
+        near=${near%/*}
+        [ -n "$near" ] || near=/
+    done
+}
+
+tell_space() { # PATH DEVICE, which is empty where it is not known; and by which key
+    near=$1 device=$2
+    if [ -z "$device" ]; then
+        nearest "$1"
+        device=$(stat -L -c '%d' "$near" 2>/dev/null)
+    fi
+    # One file system is asked once.
+    case $nl$spaces in
+        *"$nl$device:"*)
+            space=${spaces#*"$nl$device:"}
+            case $spaces in "$device:"*) space=${spaces#"$device:"} ;; esac
+            space=${space%%"$nl"*}
+            ;;
+        *)
+            space=$(stat -f -c '%a %S %T' "$near" 2>/dev/null)
+            [ -z "$device" ] || spaces=$spaces$device:$space$nl
+            ;;
+    esac
+    tell "${3:-space}" "$space $device"
+}
+
+# Rollback points beside a data directory, and the note that lies there while data is replaced.
+tell_points() {
+    if [ -f "$1.quorate-replacing" ]; then
+        head -c "$most" "$1.quorate-replacing" 2>/dev/null | encode replacing
+        [ -e "$1/member/quorate-put-in-place" ] || tell not-put-in-place
+        # Whoever was started since has written to its log, or to its database.
+        set +f
+        for part in "$1"/*.wal "$1"/*/*.wal "$1"/member/wal/* "$1"/member/snap/*; do
+            # shellcheck disable=SC3013
+            if [ -f "$part" ] && [ "$part" -nt "$1.quorate-replacing" ]; then
+                tell ran-since
+                break
+            fi
+        done
+    fi
+    set +f
+    points=
+    for file in "$1".quorate-*; do
+        case $file in
+            "$1".quorate-in-*) [ ! -d "$file" ] || tell laid-ready "${file##*.quorate-in-}" ;;
+            "$1".quorate-replaced-*) tell aside "${file##*.quorate-replaced-}" ;;
+            *) [ ! -d "$file" ] || points=$file$nl$points ;;
+        esac
+    done
+    for file in "$1"/member.quorate-replaced-*; do
+        [ ! -d "$file" ] || tell aside "${file##*.quorate-replaced-}"
+    done
+    for file in "$1"/member.quorate-in-*; do
+        [ ! -d "$file" ] || tell laid-ready "${file##*.quorate-in-}"
+    done
+    set -f
+    count=0 notes=
+    # The newest first, by their names.
+    for file in $points; do
+        count=$((count + 1))
+        [ "$count" -le 16 ] || break
+        notes=$notes$file.json$nl
+    done
+    [ -n "$notes" ] || return 0
+    # A note is one short line, which the shell reads by itself: there may be many of them.
+    # shellcheck disable=SC2086 # a list of lines, split on purpose
+    sizes=$(stat -L -c '%s %n' $notes 2>/dev/null)
+    for file in $notes; do
+        note=$file file=${file%.json}
+        tell point "$file"
+        changed='' files=0
+        set +f
+        for part in "$file"/*.wal "$file"/member/wal/* "$file"/member/snap/*; do
+            [ -f "$part" ] || continue
+            files=$((files + 1))
+            [ -z "$changed" ] || continue
+            # Somebody ran on it: it is no copy of that moment any more. Each shell that a host may have knows -nt.
+            # shellcheck disable=SC3013
+            if [ "$part" -nt "$note" ]; then changed=yes; fi
+        done
+        set -f
+        tell point-files "$files"
+        for line in $sizes; do
+            [ "${line#* }" = "$note" ] || continue
+            text=
+            if [ "${line%% *}" -le 4096 ]; then IFS= read -r text 2>/dev/null <"$note"; fi
+            tell_text point-note "$text"
+            [ -z "$changed" ] || tell point-changed
+            break
+        done
+    done
+}
+
+# Whose log it is: a member that runs says so itself. And whether its cluster has ever served: who is to be a member stands in the
+# log from the start, with peer URLs in JSON; client URLs only since there was a leader.
+tell_log_head() {
+    set +f
+    log='' logs=0
+    for file in "$1"/*.wal "$1"/member/wal/*.wal; do
+        [ -f "$file" ] || continue
+        log=$file
+        logs=$((logs + 1))
+    done
+    set -f
+    [ -n "$log" ] || return 0
+    head -c 512 "$log" 2>/dev/null | encode log-head
+    # The cluster version that was decided last, where the version that wrote it says it in the words of the v2 store. A log is
+    # mostly zeros that were reserved: taken for ends of lines (-z) they cost a tenth of the time.
+    set +f
+    ends=$(LC_ALL=C grep -ahozE '/0/version".[0-9]+[.][0-9]+' "$1"/*.wal "$1"/member/wal/*.wal 2>/dev/null | tr '\0' '\n' | tail -n 1)
+    set -f
+    [ -z "$ends" ] || tell log-ends "${ends##*[!0-9.]}"
+    if [ -n "$newest" ] || [ "$logs" -gt 1 ] ||
+        head -c 1048576 "$log" 2>/dev/null | grep -aqE 'clientURLs|[^"]https?://'; then
+        tell has-served
+    fi
+}
+
+# What users put into the v2 store under a name that begins with _ is in no listing: $1 holds such paths, a line each.
+tell_hidden() {
+    for line in $1; do tell v2-hidden "${line#*/1}"; done
+}
+
+# Which words of what kind are in the log on standard input, each once, in their order.
+words_of_log() { # EXPRESSION
+    grep -aozE "$1" | tr '\0' '\n' | awk '!seen[$0]++ { print; if (++count == 65) exit }'
+}
+
+# The first cluster version stands near the beginning of the first file. 3.x reserves that file: most of it has never been written,
+# and to read that takes longer than all else of a look.
+tell_first_log() { # FILE
+    hidden='(PUT|POST).{2,3}/1/([^"/]+/)*_[^"/]+' begins='' words=''
+    for line in $(head -c 1048576 "$1" 2>/dev/null | words_of_log "/0/version\".[0-9]+[.][0-9]+|$hidden"); do
+        case $line in
+            /0/*) begins=${begins:-$line} ;;
+            *) words=$words$line$nl ;;
+        esac
+    done
+    if [ -n "$(dd if="$1" bs=65536 skip=16 count=1 2>/dev/null | tr -d '\0')" ]; then
+        words=$(head -c 8388608 "$1" 2>/dev/null | words_of_log "$hidden")
+    fi
+    tell_hidden "$words"
+}
+
+# The place of a disk that is to hold this folder, by /etc/fstab, and is not mounted: what it holds is not seen.
+tell_unmounted() { # PATH
+    place=$(FOLDER=$1/ awk 'NR == FNR { mounted[$5]; next }
+        $2 ~ /^\/./ && $1 !~ /^#/ && !($2 in mounted) && index(ENVIRON["FOLDER"], $2 "/") == 1 { print $2; exit }' \
+        /proc/self/mountinfo /etc/fstab 2>/dev/null)
+    [ -z "$place" ] || tell unmounted "$place"
+}
+
+# By the list of mounts: a folder that is bound there has the device of the one above.
+is_mount_point() { # PATH, without links
+    WANTED=$1 awk '{ gsub(/\\040/, " ", $5) } $5 == ENVIRON["WANTED"] { found = 1; exit } END { exit !found }' /proc/self/mountinfo 2>/dev/null
+}
+
+tell_data() {
+    tell data "$1"
+    # One process for all: the folder, its database and the files of its log.
+    set +f
+    facts=$(stat -L -c '%d|%a %u %U|%s %d:%i|%n' "$1" "$1/.." "$1/member/snap/db" "$1"/member/wal/*.wal "$1"/*.wal 2>/dev/null)
+    set -f
+    folder='' above='' db='' log_size=0 has_log='' inodes=''
+    for line in $facts; do
+        size=${line#*|*|}
+        size=${size%%|*}
+        inodes="$inodes ${size#* }" size=${size%% *}
+        case ${line#*|*|*|} in
+            "$1") folder=$line ;;
+            "$1/..") above=${line%%|*} ;;
+            "$1/member/snap/db") db=$size ;;
+            # Of so many bytes is one that 3.x has reserved: how much of it is written its size does not say.
+            *)
+                has_log=yes
+                [ "$size" = 64000000 ] || log_size=$((log_size + size))
+                ;;
+        esac
+    done
+    [ -d "$1" ] || folder=
+    tell_space "$1" "${folder%%|*}"
+    # Copies go beside it: to another file system where it is one of its own.
+    [ -z "$folder" ] || [ "${above:-${folder%%|*}}" = "${folder%%|*}" ] || tell_space "$1/.." "$above" space-beside
+    # Copies and notes of quorate are beside what a link leads to; and they are there also when the data is not.
+    real=$(cd -P -- "$1" 2>/dev/null && pwd -P) || real=$(readlink -f "$1" 2>/dev/null)
+    tell_points "${real:-$1}"
+    [ -d "$1/member" ] || tell_unmounted "$1"
+    [ -d "$1" ] || return 0
+    folder=${folder#*|}
+    tell folder "${folder%%|*}"
+    ! is_mount_point "${real:-$1}" || tell mount-point
+    [ ! -d "$1/member" ] || tell has-member
+    [ -z "$has_log" ] || tell has-log
+    tell inodes "${inodes# }"
+    [ -z "$db" ] || tell db "$db"
+    set +f
+    newest='' before=''
+    for file in "$1"/member/snap/*.snap; do
+        [ ! -f "$file" ] || { before=$newest; newest=$file; }
+    done
+    set -f
+    if [ -n "$newest" ]; then
+        size=$(stat -c %s "$newest" "${before:-$newest}" 2>/dev/null)
+        # 2.x writes it in place: while it does, the one before says better how large it will be.
+        whole=${size#*"$nl"}
+        size=${size%%"$nl"*}
+        [ "${size:-0}" -ge "${whole:-0}" ] || size=$whole
+        tell snap "$size" "${newest##*/}"
+        # What users put into the v2 store is below /1; its own users and roles are below /2.
+        if LC_ALL=C grep -aqE '"Path":"/(1|2/users|2/roles)/' "$newest" 2>/dev/null; then
+            tell snap-v2-keys
+            tell_hidden "$(LC_ALL=C grep -aoE '"Path":"/1/([^"/]+/)*_[^"/]+' "$newest" 2>/dev/null | sort -u | head -n 64)"
+        fi
+        # The v2 store is in it, as JSON, etcd's own part first.
+        begins=$(head -c 1048576 "$newest" 2>/dev/null |
+            LC_ALL=C grep -aoE '"/0/version"[^{}]*"Value":"[0-9]+[.][0-9]+' | head -n 1)
+    else
+        # Without one all of the log is there, and in it all that the v2 store holds.
+        [ "$log_size" = 0 ] || tell log-size "$log_size"
+        tell_first_log "$1/member/wal/0000000000000000-0000000000000000.wal"
+    fi
+    [ -z "$begins" ] || tell log-begins "${begins##*[!0-9.]}"
+    [ -n "$running" ] || tell_log_head "$1"
+    measured=$measured$1$nl
+}

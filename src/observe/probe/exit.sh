@@ -1,0 +1,65 @@
+# Reports why a member is not running.
+
+# How the member ended, where it does not run, and what its log says of that. A line that a log has from an earlier end is none of
+# this one: only an exit status asks for it.
+tell_end() {
+    case $mode in
+        systemd) tell_end_of_unit ;;
+        process) tell_end_of_process ;;
+    esac
+}
+
+# Of the lines on standard input the one that says why an etcd ended: of a fatal error, or the first one of a panic.
+last_words() { # OTHERWISE, which is yes where else the last one is taken
+    awk -v otherwise="$1" '
+        /"level":"(fatal|panic)"|^[-0-9]+ [0-9:.]+ C \||^panic: |no space left|^etcd: |flag provided/ { said = $0 }
+        /[^ ]/ { last = $0 }
+        END { if (said == "" && otherwise == "yes") said = last; print substr(said, 1, 2000) }' | encode last-words
+}
+
+tell_end_of_process() {
+    status=
+    { IFS= read -r _ && IFS= read -r _ && IFS= read -r status; } 2>/dev/null <"$dir/$name/exit"
+    case $status in
+        '' | *[!0-9]*) return 0 ;;
+    esac
+    # Started by hand since then: how that one ended nobody has written down.
+    if [ -n "$(find "$dir/$name/log" -newer "$dir/$name/exit" 2>/dev/null)" ]; then
+        tell ended unknown
+        tail -c 16384 "$dir/$name/log" 2>/dev/null | tail -n 60 | last_words no
+        return 0
+    fi
+    # To the shell, a status above 128 is a signal.
+    if [ "$status" -gt 128 ]; then
+        tell ended signal "$((status - 128))"
+    else
+        tell ended status "$status"
+        [ "$status" = 0 ] || tail -c 65536 "$dir/$name/log" 2>/dev/null | last_words yes
+    fi
+}
+
+tell_end_of_unit() {
+    command -v systemctl >/dev/null 2>&1 || return 0
+    said=$(systemctl show --no-pager -p Result -p ExecMainCode -p ExecMainStatus -p InvocationID -p ExecMainPID -p Id -- "$name" 2>/dev/null)
+    how='' status='' start='' last_pid='' unit_id=''
+    for line in $said; do
+        case $line in
+            Result=oom-kill) how=memory ;;
+            # As waitid has it: 1 has exited, 2 was killed, 3 was killed and left a core.
+            ExecMainCode=1) how=${how:-status} ;;
+            ExecMainCode=[23]) how=${how:-signal} ;;
+            ExecMainStatus=*) status=${line#*=} ;;
+            InvocationID=*) start=${line#*=} ;;
+            ExecMainPID=*) last_pid=${line#*=} ;;
+            Id=*) unit_id=${line#*=} ;;
+        esac
+    done
+    [ -n "$how" ] || return 0
+    tell ended "$how" "$status"
+    [ "$how" = status ] && [ "$status" != 0 ] || return 0
+    # What it logged since that start. It begins at the end of the journal; where that is damaged, it may take long.
+    command -v timeout >/dev/null 2>&1 || return 0
+    # Invocation IDs came with systemd 232.
+    if [ -n "$start" ]; then set -- "_SYSTEMD_INVOCATION_ID=$start"; else set -- -b "_SYSTEMD_UNIT=$unit_id" "_PID=$last_pid"; fi
+    timeout 2 journalctl -q --no-pager -o cat -n 300 "$@" 2>/dev/null | last_words yes
+}

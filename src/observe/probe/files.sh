@@ -1,0 +1,218 @@
+# Reports binaries, configuration files and certificates.
+
+tell_binary() {
+    tell binary "$1"
+    if [ ! -e "$1" ]; then
+        # Of what is in a folder that this account may not look into nothing is known.
+        place=${1%/*}
+        while [ -n "$place" ] && [ ! -d "$place" ]; do place=${place%/*}; done
+        [ -x "${place:-/}" ] || tell unseen
+        tell_space "$1" ''
+        return 0
+    fi
+    words=$(stat -L -c '%d:%i %s %a %u %U|%d:%i:%s:%y:%z' "$1" 2>/dev/null)
+    inode=${words%% *}
+    tell_space "$1" "${inode%%:*}"
+    print=${words#*|}
+    words=${words%%|*}
+    tell file "$inode" "${words#* }"
+    # Taken before its digest: says later whether that is still true.
+    tell print "$print"
+    [ ! -L "$1" ] || tell link "$(readlink -f "$1")"
+    [ -w "${1%/*}/" ] || tell read-only
+    [ ! -e "${1%/*}/etcdctl" ] || tell with-etcdctl
+    ! denied -x "$1" || tell denied "$account"
+    [ -n "$inode" ] && [ -f "$1" ] || return 0
+    want_digest "$inode" "$1" "$print"
+    # What the member runs now is a program, and no script.
+    if ! seen "$running" "$inode"; then
+        [ "$(head -c 4 "$1" 2>/dev/null | tr -d '\0' | cut -c 2-4)" = ELF ] || return 0
+    fi
+    tell elf
+    # Something around etcd may start it whatever its arguments are: only etcd itself is asked for its version.
+    named_etcd "$1" || is_etcd "$1" || return 0
+    if [ -x "$1" ] && ! seen "$asked" "$inode" && ! seen "$known_versions" "$print"; then
+        asked=$asked$inode$nl$1$nl
+    fi
+}
+
+tell_file() {
+    tell "$1" "$2"
+    if [ ! -f "$2" ]; then
+        tell missing
+        return 0
+    fi
+    tell file - "$(stat -L -c '%s %a %u %U %Y' "$2" 2>/dev/null)"
+    case $1 in cert | key | config) ! denied -r "$2" || tell denied "$account" ;; esac
+    if [ ! -r "$2" ]; then
+        tell unreadable
+        return 0
+    fi
+    case $1 in cert | key) tell_public_key "$1" "$2" ;; esac
+    [ "$1" != key ] || return 0
+    case $1 in
+        cert) head -c "$most" "$2" 2>/dev/null | sed -n '/-----BEGIN CERTIFICATE-----/,/-----END CERTIFICATE-----/p' | encode content ;;
+        env)
+            words=$(assignments "$2" | ours "$names")
+            printf '%s\n' "$words" | encode content
+            consider_variables "$base"
+            only_ours "$2" && head -c "$most" "$2" 2>/dev/null | encode whole
+            ;;
+        *) head -c "$most" "$2" 2>/dev/null | encode content ;;
+    esac
+}
+
+# denied -r|-x FILE: whether the account that the member runs as cannot read it, or run it. Tried as that account, so folders above and
+# access lists count as well: that root can read a file proves nothing. False where it cannot be tried.
+denied() {
+    [ -n "$account" ] && [ "$(id -u)" = 0 ] || return 1
+    if [ -z "$account_ids" ]; then
+        account_ids=none
+        # One that is still to be made owns nothing, and is in no group: as any number that nobody has.
+        uid=$(id -u -- "$account" 2>/dev/null) || uid=2000000000
+        [ "$uid" != 0 ] || return 1
+        gid=$(group_id "${account_group:-$(id -g -- "$account" 2>/dev/null || echo "$uid")}") || return 1
+        groups=$gid
+        IFS=' '
+        for group in $(id -G -- "$account" 2>/dev/null) $account_groups; do
+            group=$(group_id "$group") && groups=$groups,$group
+        done
+        IFS=$nl
+        account_ids="$uid $gid $groups"
+    fi
+    [ "$account_ids" != none ] || return 1
+    ids=$account_ids
+    # shellcheck disable=SC2016 # for the inner shell
+    may='if [ "$1" "$2" ]; then echo yes; else echo no; fi'
+    verdict=$(setpriv --reuid="${ids%% *}" --regid="$gid" --groups="${ids##* }" sh -c "$may" sh "$1" "$2" 2>/dev/null) ||
+        verdict=$(runuser -u "$account" -- sh -c "$may" sh "$1" "$2" 2>/dev/null)
+    [ "$verdict" = no ]
+}
+
+group_id() {
+    case $1 in
+        '') return 1 ;;
+        *[!0-9]*)
+            entry=$(getent group "$1" 2>/dev/null) || return 1
+            entry=${entry#*:*:}
+            printf '%s\n' "${entry%%:*}"
+            ;;
+        *) printf '%s\n' "$1" ;;
+    esac
+}
+
+# The digest of the public key that belongs to a certificate or to a private key; nothing where openssl is missing.
+tell_public_key() {
+    case $1 in
+        cert) public=$(openssl x509 -in "$2" -noout -pubkey 2>/dev/null) ;;
+        key) public=$(openssl pkey -in "$2" -passin pass: -pubout 2>/dev/null) ;;
+    esac
+    [ -n "$public" ] || return 0
+    sum=$(printf '%s\n' "$public" | sha256sum)
+    tell public-key "${sum%% *}"
+}
+
+want_digest() { # INODE PATH PRINT
+    if ! seen "$digested_inodes" "$1"; then
+        digested_inodes=$digested_inodes$1$nl
+        [ -z "$3" ] || tell print-of "$1" "$3"
+        seen "$known_digests" "$3" || digested=$digested$1$nl$2$nl
+    fi
+}
+
+# Where openssl is there, it takes a third of the time.
+digest() {
+    # The errors go first: a process may be gone by now, and some shells say so.
+    sum=$(openssl dgst -sha256 -r 2>/dev/null <"$1") || sum=$(sha256sum 2>/dev/null <"$1") || return 0
+    printf '%s\n' "${sum%% *}"
+}
+
+version() {
+    # With ETCD_UNSUPPORTED_ARCH, 3.4 prints this before its version.
+    arch_notice='^running etcd on unsupported architecture'
+    if command -v timeout >/dev/null 2>&1; then
+        env -i ETCD_UNSUPPORTED_ARCH="$goarch" timeout 5 "$1" --version 2>/dev/null </dev/null | grep -a -m 1 -v "$arch_notice" | cut -c 1-120
+    else
+        env -i ETCD_UNSUPPORTED_ARCH="$goarch" "$1" --version 2>/dev/null </dev/null | grep -a -m 1 -v "$arch_notice" | cut -c 1-120
+    fi
+}
+
+# What takes longest, all at once. Each job writes one short line, so lines do not mix.
+heavy() {
+    # shellcheck disable=SC2086 # lists of lines, split on purpose
+    (
+        set -- $digested
+        while [ $# -ge 2 ]; do
+            { tell sha256 "$1" "$(digest "$2")"; } &
+            shift 2
+        done
+        set -- $asked
+        while [ $# -ge 2 ]; do
+            { tell version "$1" "$(version "$2")"; } &
+            shift 2
+        done
+        for file in $measured; do
+            {
+                # What a link leads to.
+                size=$(du -skH "$file" 2>/dev/null)
+                tell size "${size%%[!0-9]*}" "$file"
+            } &
+        done
+        readable=${unit_files:+yes}
+        for file in $unit_files; do
+            [ -r "$file" ] || readable=
+        done
+        if [ -n "$readable" ]; then
+            {
+                case $unit_files in
+                    *"$nl"?*) sum=$(cat $unit_files | sha256sum) ;;
+                    *) sum=$(sha256sum <"${unit_files%"$nl"}") ;;
+                esac
+                tell unit-sha256 "${sum%% *}"
+            } &
+        fi
+        wait
+    )
+}
+
+# The ports that somebody listens on (state 0A), hexadecimal, as the kernel writes them.
+tell_listening() {
+    # shellcheck disable=SC2046 # a word each, split on purpose
+    tell listening $(awk '$4 == "0A" { n = split($2, part, ":"); print part[n] }' /proc/net/tcp /proc/net/tcp6 2>/dev/null | sort -u | head -n 1024)
+}
+
+# What looks like a member elsewhere, where there is no unit of that name: files of units that start an etcd, and folders with the
+# data of a member. On local disks, not deep, and not for long.
+tell_elsewhere() {
+    set +f
+    # What a unit starts stands behind ExecStart=, or on a line that goes on from there.
+    for file in $(grep -alsE '^([[:space:]]*ExecStart[[:space:]]*=|[[:space:]]).*(/etcd(([0-9]|[-_.][v0-9]|[-_]server)[^/[:space:]]*)?([[:space:]:\"]|$)|--?(listen-peer-urls|initial-cluster)[[:space:]=])' \
+        /etc/systemd/system/*.service /run/systemd/system/*.service /usr/local/lib/systemd/system/*.service \
+        /usr/lib/systemd/system/*.service /etc/systemd/system/*.service.d/*.conf | head -n 16); do
+        tell unit-elsewhere "$file"
+    done
+    set -f
+    places=/$nl
+    while IFS=' ' read -r device place kind _; do
+        # A space in the name of a folder is written as \040 there.
+        case $device:$place:$kind in
+            *\\* | *:/:* | *:/boot* | *:squashfs | *:iso9660) ;;
+            /dev/*:/* | *:zfs) places=$places$place$nl ;;
+        esac
+    done </proc/mounts
+    # shellcheck disable=SC2086 # a list of lines, split on purpose
+    places=$(timeout 5 find $places -xdev -maxdepth 12 \
+        \( -path /proc -o -path /sys -o -path /dev -o -path /boot -o -path '/usr/[!l]*' -o -path '/usr/lib*' -o -name overlay2 \
+        -o -name overlay -o -name 'io.containerd.snapshotter*' -o -name .git -o -name .cargo \) -prune \
+        -o -type d \( -path '*/member/wal' -o -path '*/member/snap' \) -print 2>/dev/null)
+    searched=$?
+    # The layers of containers are many files of others; what a container has written lies in one called diff.
+    layers=$(timeout 2 find /var/lib/docker/overlay2 -mindepth 2 -maxdepth 7 -path '*/diff/usr' -prune -o \
+        -type d -path '*/diff/*/member/snap' -print 2>/dev/null)
+    places=$places$nl$layers
+    # A folder that may not be read is 1; there may be no timeout at all.
+    [ "$searched" -le 1 ] || tell search-unfinished
+    for file in $(printf '%s\n' "$places" | sed 's|/member/[^/]*$||' | sort -u | head -n 16); do
+        tell data-elsewhere "$file"
+    done
+}

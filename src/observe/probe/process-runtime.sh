@@ -1,0 +1,53 @@
+# Reports a member of the process runtime.
+
+# Members that have data in the same folder, where the declared one is not there: NAME TOKEN, by which they are told apart from
+# those of other clusters.
+tell_beside() {
+    set +f
+    beside=0
+    for file in "$dir"/*/args; do
+        other=${file%/args}
+        [ -d "$other/data/member" ] || continue
+        beside=$((beside + 1))
+        [ "$beside" -le 16 ] || break
+        token=$(sed -n '/^--initial-cluster-token=/{s///p;q;}' "$file" 2>/dev/null)
+        [ -z "$token" ] || tell beside "${other##*/} $token"
+    done
+    set -f
+}
+
+tell_managed() {
+    home=$dir/$name
+    if [ ! -d "$home" ]; then
+        tell_beside
+        return 0
+    fi
+    tell managed "$home"
+    base=$home
+    want binary "$home/etcd"
+    want data "$home/data"
+    if [ -f "$home/args" ]; then
+        head -c "$most" "$home/args" 2>/dev/null | encode args
+        words=$(head -c "$most" "$home/args" 2>/dev/null)
+        consider_words "$home"
+    fi
+    # Its next start has these as its environment, a line each, and nothing else of etcd's.
+    if [ -f "$home/env" ]; then
+        words=$(head -c "$most" "$home/env" 2>/dev/null | grep -a '^ETCD_')
+        if [ -n "$words" ]; then
+            consider_variables "$home"
+            printf '%s\n' "$words" | grep -aviE '^[^=]*(PASSWORD|SECRET)[^=]*=' | encode managed-env
+            ! only_ours "$home/env" || head -c "$most" "$home/env" 2>/dev/null | encode managed-env-whole
+        fi
+    fi
+    if [ -f "$home/pid" ]; then
+        IFS= read -r file_pid 2>/dev/null <"$home/pid"
+        case $file_pid in
+            '' | *[!0-9]*) file_pid= ;;
+            *)
+                tell pid-file "$file_pid"
+                [ -d "/proc/$file_pid" ] || file_pid=
+                ;;
+        esac
+    fi
+}

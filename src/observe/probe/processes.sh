@@ -1,0 +1,254 @@
+# Finds the etcd processes on the host.
+
+# The command line of $pid as lines of $words, read at most once.
+words_of_process() {
+    [ -z "$have_words" ] || return 0
+    have_words=yes
+    # The unit has asked for them already.
+    if [ "$pid" = "$main_pid" ] && [ -n "${running_words%"$nl"}" ]; then
+        words=${running_words%"$nl"}
+        return 0
+    fi
+    words=$(tr '\0' '\n' 2>/dev/null <"/proc/$pid/cmdline" | head -c "$most")
+}
+
+# link_of NAME: $found is where the link NAME of $pid leads, empty where that cannot be known.
+link_of() {
+    found=
+    for line in $links; do
+        # The first of these is the link's own name: what follows the arrow is somebody's choice.
+        link=${line#*' /proc/'}
+        case $link in
+            "$pid/$1 -> "*)
+                found=${link#"$pid/$1 -> "}
+                break
+                ;;
+        esac
+    done
+    # Some write a question mark for what they cannot print.
+    case ${links:+known}:$found in
+        : | *'?'*) found=$(readlink "/proc/$pid/$1" 2>/dev/null) ;;
+    esac
+}
+
+# fact_of PATH: $found is what is known of it, empty where it is gone.
+fact_of() {
+    found=
+    for line in $facts; do
+        case $line in
+            "$1|"*)
+                found=${line#*"|"}
+                return 0
+                ;;
+        esac
+    done
+}
+
+# One process for each question, whatever the number of those that are asked about: on a host it costs more than the answer.
+ask_of_all() { # PID...
+    asked_links='' asked_facts='' asked_environs=''
+    for pid in "$@"; do
+        asked_links=$asked_links/proc/$pid/exe$nl/proc/$pid/cwd$nl
+        asked_facts=$asked_facts/proc/$pid$nl/proc/$pid/exe$nl
+        asked_environs=$asked_environs/proc/$pid/environ$nl
+    done
+    # shellcheck disable=SC2012,SC2086 # names below /proc are numbers; lists of lines, split on purpose
+    links=$(ls -ld $asked_links 2>/dev/null)
+    # Where a name has a line break, what a line says is anybody's guess (one link is told twice then, or a line is none of
+    # these): each link is read by itself then.
+    told_links=
+    for line in $links; do
+        link=${line#*' /proc/'}
+        link=${link%%' -> '*}
+        case $line in
+            l*' /proc/'[0-9]*'/'[ce][wx][de]' -> '* | l*' /proc/'[0-9]*'/'[ce][wx][de]) ;;
+            *) link='' ;;
+        esac
+        if [ -z "$link" ] || seen "$told_links" "$link"; then
+            links=
+            break
+        fi
+        told_links=$told_links$link$nl
+    done
+    # shellcheck disable=SC2086
+    facts=$(stat -L -c '%n|%U %u|%d:%i|%d:%i:%s:%y:%z' $asked_facts 2>/dev/null)
+    # shellcheck disable=SC2086
+    with_options=$(grep -alsz '^ETCD_' $asked_environs 2>/dev/null)$nl
+}
+
+# named_etcd PATH: by its name a program is etcd itself, and nothing around it.
+named_etcd() {
+    case ${1##*/} in
+        etcd | etcd[0-9]* | etcd[-_.][v0-9]* | etcd[-_]server*) return 0 ;;
+    esac
+    return 1
+}
+
+# is_etcd FILE: the same by what is in it, whatever it is called.
+is_etcd() { LC_ALL=C grep -aqF 'etcdmain.startEtcd' "$1" 2>/dev/null; }
+
+tell_process() {
+    pid=$1
+    stat=
+    IFS= read -r stat 2>/dev/null <"/proc/$pid/stat" || return 0
+    IFS=' '
+    # shellcheck disable=SC2086 # split on purpose: the fields after the name in parentheses
+    set -- ${stat##*) }
+    IFS=$nl
+    [ "${1:-Z}" != Z ] || return 0
+    state=$1
+    shift 19
+    started=${1:-0}
+    link_of exe
+    exe=$found
+    link_of cwd
+    cwd=$found
+    # Only etcd itself is told, and what the unit or the pid file names: not an editor that has a file of that name open.
+    looks='etcd' words='' have_words=''
+    case ${exe% (deleted)} in
+        # What starts and watches etcd has its name among the arguments.
+        */sh | */dash | */bash | */busybox)
+            [ "$pid" = "$main_pid" ] || [ "$pid" = "$file_pid" ] || return 0
+            looks='other'
+            ;;
+        *)
+            if ! named_etcd "${exe% (deleted)}"; then
+                words_of_process
+                first=
+                for first in $words; do break; done
+                if ! named_etcd "$first"; then
+                    [ "$pid" = "$main_pid" ] || [ "$pid" = "$file_pid" ] || return 0
+                    is_etcd "/proc/$pid/exe" || looks='other'
+                fi
+            fi
+            ;;
+    esac
+    # One line for the process, one for what it runs.
+    fact_of "/proc/$pid"
+    tell process "$pid" "$started" "${found%%|*}"
+    [ "$state" != T ] || tell suspended
+    [ "$looks" != etcd ] || tell is-etcd
+    fact_of "/proc/$pid/exe"
+    inode=${found#*|}
+    print=${inode##*|}
+    inode=${inode%|*}
+    if [ -n "$exe" ]; then
+        tell exe "${inode:--}" "$exe"
+    fi
+    tell cwd "$cwd"
+    group=
+    while IFS= read -r line; do
+        case $line in
+            *:name=systemd:*.service* | 0::*.service*) group=${line#*:*:} ;;
+            *:name=systemd:* | 0::*) group=${group:-${line#*:*:}} ;;
+        esac
+    done 2>/dev/null <"/proc/$pid/cgroup"
+    tell cgroup "$group"
+    # Its words are asked for below.
+    case $pid in "$main_pid" | "$file_pid") words_of_process ;; esac
+    environ='denied'
+    if [ -r "/proc/$pid/environ" ]; then
+        environ='read'
+        if seen "$with_options" "/proc/$pid/environ"; then
+            environ='read with options'
+            head -c "$most" "/proc/$pid/environ" 2>/dev/null | grep -az '^ETCD_' | grep -azviE '^[^=]*(PASSWORD|SECRET)[^=]*=' | encode environ
+        fi
+    fi
+    tell environ-is "${environ%% *}"
+    # Last of these: one that has ended meanwhile has none, and then nothing of the above counts.
+    if [ -n "$words" ] && [ "${#words}" -lt "$((most - 1))" ]; then
+        encode cmdline 2>/dev/null <"/proc/$pid/cmdline"
+    else
+        head -c "$most" "/proc/$pid/cmdline" 2>/dev/null | encode cmdline
+    fi
+    is_ours=no
+    case $mode in
+        systemd)
+            case $pid:$group in
+                "$main_pid":* | *:*/"$name" | *:*/"$name"/*) is_ours=yes ;;
+            esac
+            ;;
+        process) [ "$pid" != "$file_pid" ] || is_ours=yes ;;
+    esac
+    if [ "$is_ours" = yes ]; then
+        if [ -n "$inode" ]; then
+            want_digest "$inode" "/proc/$pid/exe" "$print"
+            running=$running$inode$nl
+        fi
+        words_of_process
+        consider_words "$cwd"
+        for first in $words; do
+            case $looks:$first in etcd:/*) want binary "$first" ;; esac
+            break
+        done
+        case $looks:$exe in
+            *' (deleted)') ;;
+            etcd:/*) want binary "$exe" ;;
+        esac
+        if [ "$environ" = 'read with options' ]; then
+            words=$(head -c "$most" "/proc/$pid/environ" 2>/dev/null | tr '\0' '\n' | grep -a '^ETCD_')
+            consider_variables "$cwd"
+        fi
+        [ -z "$base" ] && base=$cwd
+        # What a config file said at the start is written down nowhere: where the data is, only the process itself can tell.
+        case $looks:$nl$wanted in etcd:*"${nl}config="*) tell_started "$started" && tell_open_data ;; esac
+    fi
+}
+
+# When $pid was started, in seconds since 1970. The kernel counts in hundredths of a second since it was booted.
+tell_started() { # TICKS
+    while IFS=' ' read -r word value _; do
+        [ "$word" != btime ] || tell started-at "$((value + $1 / 100))"
+    done 2>/dev/null </proc/stat
+    return 0
+}
+
+# The database that $pid has open, and one file of its log: inode and path.
+tell_open_data() {
+    # shellcheck disable=SC2012 # names below /proc are numbers
+    for line in $(ls -l "/proc/$pid/fd" 2>/dev/null | awk '/[.]wal$/ { last = $0 } /\/member\/snap\/db$/ { print } END { print last }'); do
+        link=${line%% -> *}
+        inode=$(stat -L -c '%d:%i' "/proc/$pid/fd/${link##* }" 2>/dev/null) && tell open-data "$inode" "${line#* -> }"
+    done
+}
+
+tell_processes() {
+    pids=
+    set +f
+    # One process for all of them; a readlink for each would cost more than everything else.
+    # shellcheck disable=SC2012 # names below /proc are numbers
+    exes=$(ls -ld /proc/[0-9]*/exe 2>/dev/null)
+    # A superset of those whose argv[0] is etcd; tell_process looks closer.
+    lines=$(grep -alszE '^(.*/)?etcd(([0-9]|[-_.][v0-9]|[-_]server)[^/]*)?$' /proc/[0-9]*/cmdline 2>/dev/null)
+    set -f
+    for line in $exes; do
+        case $line in
+            *'/exe -> '*/etcd | *'/exe -> '*'/etcd (deleted)' | *'/exe -> '*/etcd[-_.0-9]*)
+                line=${line%%/exe -> *}
+                pids=$pids${line##*/proc/}$nl
+                ;;
+        esac
+    done
+    for line in $lines; do
+        line=${line#/proc/}
+        seen "$pids" "${line%/cmdline}" || pids=$pids${line%/cmdline}$nl
+    done
+    for pid in $main_pid $file_pid; do
+        seen "$pids" "$pid" || pids=$pids$pid$nl
+    done
+    told_pids='' count=0 more=''
+    for pid in $pids; do
+        [ "$pid" != "$$" ] || continue
+        count=$((count + 1))
+        if [ "$count" -gt 64 ]; then
+            more=yes
+            break
+        fi
+        told_pids=$told_pids$pid$nl
+    done
+    [ -n "$told_pids" ] || return 0
+    # shellcheck disable=SC2086 # a list of lines, split on purpose
+    ask_of_all $told_pids
+    for pid in $told_pids; do tell_process "$pid"; done
+    [ -z "$more" ] || tell more-processes
+}

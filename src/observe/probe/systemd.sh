@@ -1,0 +1,154 @@
+# Reports the member's systemd unit.
+
+# What runs of these units, which systemd stops with the member's, and what hangs on them in turn, as lines of $told.
+find_along() { # UNITS
+    asked=$1 seen=$nl
+    while [ -n "$asked" ]; do
+        stopped=
+        for other in $asked; do
+            case $other in *.service | *.socket | *.timer | *.path) ;; *) continue ;; esac
+            case $seen in *"$nl$other$nl"*) continue ;; esac
+            seen=$seen$other$nl
+            systemctl --quiet is-active -- "$other" || continue
+            stopped=$stopped$other$nl
+            told=${told}TakesAlong=$other$nl
+        done
+        [ -n "$stopped" ] || break
+        # shellcheck disable=SC2086 # a list of lines, split on purpose
+        asked=$(systemctl show --no-pager -p RequiredBy -p BoundBy -p ConsistsOf -- $stopped 2>/dev/null | sed 's/^[A-Za-z]*=//' | tr ' ' '\n')
+    done
+}
+
+# Of a folder of drop-ins that is new since its last reload, systemd says nothing at all. It tells each name once: one hides another.
+find_unread_drop_ins() {
+    unit_id=$nl$told
+    unit_id=${unit_id#*"${nl}Id="}
+    unit_id=${unit_id%%"$nl"*}
+    set +f
+    for file in "/etc/systemd/system/$unit_id".d/*.conf "/run/systemd/system/$unit_id".d/*.conf; do
+        case $files in *"/${file##*/}$nl"*) continue ;; esac
+        [ ! -s "$file" ] || told=${told}UnreadDropIn=yes$nl
+    done
+    set -f
+}
+
+# Before version 233, systemd expands the specifiers in a command when it runs the command, and shows them unexpanded. This adds the
+# values that do not follow from the unit's name to $told.
+find_specifiers() {
+    find_systemd_version
+    [ "$systemd_version" -lt 233 ] || return 0
+    told="${told}Specifier=H $hostname${nl}Specifier=v $(uname -r)$nl"
+    told="${told}Specifier=m $(head -n 1 /etc/machine-id 2>/dev/null)$nl"
+    told="${told}Specifier=h $(getent passwd "${account:-root}" 2>/dev/null | cut -d : -f 6)$nl"
+}
+
+# The unit's own variables, one a line. Older versions of systemctl print a value that has a space without quotes, with \x20, or as
+# [unprintable], so its output is used only where the bus cannot be reached.
+tell_variables() {
+    listed=$(busctl --no-pager get-property org.freedesktop.systemd1 "$object" org.freedesktop.systemd1.Service Environment 2>/dev/null)
+    case $listed in
+        'as '*)
+            printf '%s\n' "$listed" | grep -aoE '"([^"\\]|\\.)*"' | sed 's/^"//' | ours "$names" | encode bus-variables
+            return 0
+            ;;
+    esac
+    printf '%s' "$environment" |
+        awk '{ out = ""; quoted = 0; n = length($0)
+               for (i = 1; i <= n; i++) { c = substr($0, i, 1)
+                   if (c == "\\" && quoted) { i++; out = out substr($0, i, 1) }
+                   else if (c == "\"") quoted = !quoted
+                   else if (c == " " && !quoted) { print out; out = "" }
+                   else out = out c }
+               print out }' | ours "$names" | encode variables
+}
+
+tell_unit() {
+    command -v systemctl >/dev/null 2>&1 || return 0
+    show=$(systemctl show --no-pager -p Id -p LoadState -p ActiveState -p SubState -p UnitFileState -p MainPID \
+        -p NeedDaemonReload -p Type -p Restart -p FragmentPath -p DropInPaths -p TimeoutStopUSec -p User \
+        -p Group -p SupplementaryGroups -p RequiredBy -p BoundBy -p ConsistsOf \
+        -p WorkingDirectory -p ExecStart -p EnvironmentFiles -p Environment -- "$name" 2>/dev/null)
+    [ -n "$show" ] || return 0
+    names=
+    files=
+    told=
+    environment=
+    exec_words=
+    hanging=
+    for line in $show; do
+        case $line in
+            Environment=) continue ;;
+            Environment=*)
+                environment=$environment${line#*=}$nl
+                continue
+                ;;
+            RequiredBy=* | BoundBy=* | ConsistsOf=*)
+                split "${line#*=}"
+                hanging=$hanging$words
+                continue
+                ;;
+            # Nothing else: a value of the environment could have lines of its own.
+            Id=* | LoadState=* | ActiveState=* | SubState=* | UnitFileState=* | MainPID=* | NeedDaemonReload=* | Type=* | Restart=* | \
+                FragmentPath=* | DropInPaths=* | TimeoutStopUSec=* | User=* | Group=* | SupplementaryGroups=* | WorkingDirectory=* | \
+                ExecStart=* | EnvironmentFile*=*) told=$told$line$nl ;;
+            *) continue ;;
+        esac
+        case $line in
+            MainPID=0) ;;
+            MainPID=*) main_pid=${line#*=} ;;
+            FragmentPath=/*) files=${line#*=}$nl$files ;;
+            # A name with a space or another odd character stands in quotes.
+            DropInPaths=*'"'*)
+                files=$files$(printf '%s\n' "${line#*=}" | grep -aoE '"([^"\\]|\\.)*"|[^ "]+' | sed -e 's/^"\(.*\)"$/\1/' -e 's/\\\(.\)/\1/g')$nl
+                ;;
+            DropInPaths=/*)
+                split "${line#*=}"
+                files=$files$words
+                ;;
+            WorkingDirectory=/*) base=${line#*=} ;;
+            User=*) account=${line#*=} ;;
+            Group=*) account_group=${line#*=} ;;
+            SupplementaryGroups=*) account_groups=${line#*=} ;;
+            EnvironmentFile*=/*)
+                file=${line#*=}
+                want env "${file% (ignore_errors=*}"
+                ;;
+            ExecStart=*)
+                start=${line#*argv\[\]=}
+                start=${start%% ; ignore_errors=*}
+                split "$start"
+                exec_words=$exec_words$words
+                consider_words "${base:-/}"
+                for word in $words; do
+                    case $word in /*) want binary "$word" ;; esac
+                    break
+                done
+                # What the unit puts on the command line is no secret of its environment.
+                case $start in
+                    *'$'*)
+                        for word in $(printf '%s\n' "$start" | grep -oE '[$][{]?[A-Za-z_][A-Za-z0-9_]*'); do
+                            word=${word#?}
+                            names="$names|${word#\{}"
+                        done
+                        ;;
+                esac
+                ;;
+        esac
+    done
+    [ -z "$hanging" ] || find_along "$hanging"
+    [ -z "$files" ] || find_unread_drop_ins
+    case $exec_words in *%*) find_specifiers ;; esac
+    tell_text unit "$told"
+    unit_files=$files
+    for file in $files; do
+        grep -aqiE 'password|secret' "$file" 2>/dev/null || head -c "$most" "$file" 2>/dev/null | encode "unit-file $file"
+    done
+    [ -n "$base" ] || base=/
+    # `systemctl show` joins arguments with spaces. What runs has the same words: then none has a space in it, and nobody else need
+    # be asked, which takes as long again.
+    [ -z "$main_pid" ] || running_words=$(tr '\0' '\n' 2>/dev/null <"/proc/$main_pid/cmdline")$nl
+    if [ "$running_words" != "$exec_words" ] && command -v busctl >/dev/null 2>&1; then
+        tell_text exec "$(busctl --no-pager get-property org.freedesktop.systemd1 "$object" org.freedesktop.systemd1.Service ExecStart 2>/dev/null)"
+    fi
+    [ -z "$environment" ] || tell_variables
+}

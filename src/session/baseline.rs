@@ -1,0 +1,42 @@
+//! The drift baseline: the options and units that members had when the user last approved them.
+
+use crate::drift::AsLeft;
+use crate::observe::inventory::Inventory;
+use crate::session::Session;
+use crate::session::plan::Live;
+use crate::session::records::changing_runs;
+use crate::units::MemberName;
+
+impl Session {
+    /// What members are started with, as somebody approves of it now. Names those that were started otherwise before.
+    pub fn approve_of(&self, live: &Live) -> Vec<MemberName> {
+        self.approve(&live.observation.inventory)
+    }
+
+    pub(super) fn approve(&self, inventory: &Inventory) -> Vec<MemberName> {
+        let before = self.as_left().unwrap_or_default();
+        let newest = changing_runs(&self.state, &self.cluster.name).ok().and_then(|mut runs| runs.next());
+        let next = before.renewed(inventory, &self.modules.knowledge).after(newest.map(|(id, _)| id));
+        let changed = before.changed(&next).cloned().collect();
+        self.keep_as_left(&before, &next);
+        changed
+    }
+
+    /// Nobody has said anything of members that were never looked at: then they are as they should be.
+    pub(super) fn remember_new_members(&self, inventory: &Inventory) {
+        let before = self.as_left().unwrap_or_default();
+        self.keep_as_left(&before, &before.with_new_members(inventory, &self.modules.knowledge));
+    }
+
+    pub(super) fn as_left(&self) -> Option<AsLeft> {
+        serde_json::from_slice(&self.state.as_left(&self.cluster.name)).ok()
+    }
+
+    fn keep_as_left(&self, before: &AsLeft, next: &AsLeft) {
+        if before != next
+            && let Ok(text) = serde_json::to_vec(next)
+        {
+            self.state.keep_as_left(&self.cluster.name, &text);
+        }
+    }
+}

@@ -1,0 +1,183 @@
+
+use crate::execute::NONE_CAME_UP;
+use crate::journal::{Effect, EffectResult, Ending, Entry};
+use crate::plan::Creation;
+use crate::plan::model::{Action, Kind, Plan};
+use crate::plan::tests::builders::healthy;
+use crate::session::Session;
+use crate::units::Sha256;
+use crate::view::fixtures::{creation, held_upgrade};
+
+struct Runs {
+    dir: tempfile::TempDir,
+    plan: Plan,
+}
+
+impl Runs {
+    fn new() -> Self {
+        Self { dir: tempfile::tempdir().unwrap(), plan: held_upgrade() }
+    }
+
+    fn session(&self) -> Session {
+        Session::of_saved(&Plan { state_dir: self.dir.path().to_owned(), ..self.plan.clone() }).unwrap()
+    }
+
+    fn run(&self, id: &str, plan: &Plan, ending: Option<Ending>) {
+        let run = self.session().state.begin_run_as(id, plan).unwrap();
+        let mut journal = run.journal().unwrap();
+        let cluster = plan.cluster.to_string();
+        let (who, controller) = (String::new(), String::new());
+        let plan = Sha256([0; 32]);
+        journal.append(Entry::RunStarted { run: id.to_owned(), cluster, plan, who, controller, pid: 1 }).unwrap();
+        if let Some(ending) = ending {
+            journal.append(Entry::RunEnded { ending }).unwrap();
+        }
+    }
+
+    fn held(&self) -> Ending {
+        let last = self.plan.steps().filter(|step| matches!(step.action, Action::Member(_))).last().unwrap();
+        Ending::Held { before: last.id }
+    }
+}
+
+#[test]
+fn only_a_run_that_ended_held_lets_the_next_one_pass() {
+    let runs = Runs::new();
+    assert!(runs.session().held().is_none());
+    runs.run("20260101T000000Z-a", &runs.plan, Some(runs.held()));
+    assert!(runs.session().held().is_some());
+    let endings = [Some(Ending::Interrupted { signal: "SIGINT".to_owned() }), Some(Ending::Succeeded), None];
+    for (day, ending) in (2..).zip(endings) {
+        runs.run(&format!("2026010{day}T000000Z-a"), &runs.plan, ending);
+        assert!(runs.session().held().is_none());
+    }
+    runs.run("20260109T000000Z-a", &runs.plan, Some(runs.held()));
+    assert!(runs.session().held().is_some());
+}
+
+#[test]
+fn a_run_goes_on_until_one_reaches_what_it_was_for() {
+    let runs = Runs::new();
+    assert!(!runs.session().cut_off());
+    let endings = [(None, true), (Some(Ending::Succeeded), false), (Some(runs.held()), true)];
+    for (day, (ending, is_cut_off)) in (1..).zip(endings) {
+        runs.run(&format!("2026010{day}T000000Z-a"), &runs.plan, ending);
+        assert_eq!(runs.session().cut_off(), is_cut_off, "{day}");
+    }
+}
+
+#[test]
+fn a_creation_was_cut_off_until_some_run_has_succeeded() {
+    let runs = Runs::new();
+    let of = |kind| Plan { kind, ..runs.plan.clone() };
+    let creation = || runs.session().creation();
+    assert_eq!(creation(), Creation::NotKnown);
+    runs.run("20260101T000000Z-a", &of(Kind::Create), None);
+    assert_eq!(creation(), Creation::CutOff);
+    let failed = || Ending::Interrupted { signal: "SIGINT".to_owned() };
+    runs.run("20260102T000000Z-a", &of(Kind::Upgrade), Some(failed()));
+    runs.run("20260103T000000Z-a", &of(Kind::Backup), Some(Ending::Succeeded));
+    assert_eq!(creation(), Creation::CutOff);
+    runs.run("20260104T000000Z-a", &of(Kind::Upgrade), Some(Ending::Succeeded));
+    runs.run("20260105T000000Z-a", &of(Kind::Upgrade), Some(failed()));
+    assert_eq!(creation(), Creation::Done);
+}
+
+#[test]
+fn what_cannot_be_read_may_tell_that_the_cluster_has_served() {
+    let runs = Runs::new();
+    let create = Plan { kind: Kind::Create, ..runs.plan.clone() };
+    runs.run("20260101T000000Z-a", &create, Some(Ending::Succeeded));
+    assert_eq!(runs.session().creation(), Creation::Done);
+    let journal = runs.dir.path().join("runs/20260101T000000Z-a/journal.jsonl");
+    std::fs::write(&journal, "}{\n{}\n").unwrap();
+    assert_eq!(runs.session().creation(), Creation::NotReadable);
+    runs.run("20260102T000000Z-a", &create, None);
+    assert_eq!(runs.session().creation(), Creation::NotReadable);
+    // Of another cluster it says nothing.
+    let other = Plan { cluster: "other".parse().unwrap(), ..runs.plan.clone() };
+    assert_eq!(
+        Session::of_saved(&Plan {
+            state_dir: runs.dir.path().to_owned(),
+            declared: crate::spec::model::Cluster { name: other.cluster.clone(), ..other.declared.clone() },
+            ..other
+        })
+        .unwrap()
+        .creation(),
+        Creation::NotKnown
+    );
+}
+
+#[test]
+fn thousands_of_backups_hide_nothing() {
+    let runs = Runs::new();
+    runs.run("20260101T000000Z-a", &runs.plan, Some(runs.held()));
+    let backup = Plan { kind: Kind::Backup, ..runs.plan.clone() };
+    for number in 0..300 {
+        runs.run(&format!("20260102T000000Z-{number}"), &backup, Some(Ending::Succeeded));
+    }
+    assert!(runs.session().held().is_some());
+    runs.run("20260101T000000Z-0", &Plan { kind: Kind::Create, ..runs.plan.clone() }, Some(Ending::Succeeded));
+    assert_eq!(runs.session().creation(), Creation::Done);
+}
+
+#[test]
+fn a_creation_is_cut_off_no_longer_once_the_cluster_was_seen_to_serve() {
+    let runs = Runs::new();
+    let create = Plan { kind: Kind::Create, ..runs.plan.clone() };
+    runs.run("20260101T000000Z-a", &create, None);
+    runs.run("20260102T000000Z-a", &create, None);
+    let serving = healthy("3.1.20").inventory;
+    let mut down = serving.clone();
+    for member in &mut down.members {
+        member.etcd = crate::observe::inventory::Seen::Unknown { why: "it does not run".to_owned() };
+    }
+    runs.session().remember_that_it_serves(&down);
+    let mut others = serving.clone();
+    for member in &mut others.members {
+        if let crate::observe::inventory::Seen::Known(host) = &mut member.host {
+            host.member = None;
+        }
+    }
+    runs.session().remember_that_it_serves(&others);
+    assert_eq!(runs.session().creation(), Creation::CutOff);
+    runs.session().remember_that_it_serves(&serving);
+    assert_eq!(runs.session().creation(), Creation::Done);
+}
+
+#[test]
+fn a_creation_whose_members_have_served_together_is_not_cut_off() {
+    let runs = Runs::new();
+    let create = Plan { cluster: runs.plan.cluster.clone(), ..creation() };
+    let starts = create.steps().find(|step| matches!(step.action, Action::StartTogether { .. })).unwrap().id;
+    runs.run("20260101T000000Z-a", &create, None);
+    assert_eq!(runs.session().creation(), Creation::CutOff);
+    let run = runs.session().state.begin_run_as("20260102T000000Z-a", &create).unwrap();
+    let mut journal = run.journal().unwrap();
+    let (id, cluster) = ("20260102T000000Z-a".to_owned(), create.cluster.to_string());
+    let (who, controller, plan) = (String::new(), String::new(), Sha256([0; 32]));
+    journal.append(Entry::RunStarted { run: id, cluster, plan, who, controller, pid: 1 }).unwrap();
+    // Told to start, they may have served, unless all were seen to end.
+    let effect = Effect::StartTogether;
+    journal.append(Entry::Intent { step: starts, effect: effect.clone() }).unwrap();
+    assert_eq!(runs.session().creation(), Creation::Started);
+    let result = EffectResult::failed(&format!("{NONE_CAME_UP}m1 ended with exit status 1"), Vec::new());
+    journal.append(Entry::Outcome { step: starts, effect, result, took_ms: 1 }).unwrap();
+    assert_eq!(runs.session().creation(), Creation::CutOff);
+    journal.append(Entry::StepDone { step: starts, leader: None, waited_ms: 1 }).unwrap();
+    assert_eq!(runs.session().creation(), Creation::Done);
+}
+
+#[test]
+fn runs_of_other_clusters_and_backups_lie_between_and_do_not_count() {
+    let runs = Runs::new();
+    runs.run("20260101T000000Z-a", &runs.plan, Some(runs.held()));
+    let other = Plan { cluster: "other".parse().unwrap(), ..runs.plan.clone() };
+    let backup = Plan { kind: Kind::Backup, ..runs.plan.clone() };
+    runs.run("20260102T000000Z-a", &other, Some(Ending::Succeeded));
+    runs.run("20260103T000000Z-a", &backup, Some(Ending::Succeeded));
+    assert!(runs.session().held().is_some());
+    // What a newer run did is not known: nothing older speaks for it.
+    std::fs::write(runs.dir.path().join("runs/20260103T000000Z-a/plan.json"), "{").unwrap();
+    assert!(runs.session().held().is_none());
+}
