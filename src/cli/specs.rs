@@ -9,7 +9,7 @@ use super::failure::Failure;
 use super::var_flag;
 use crate::drift::Check;
 use crate::knowledge::{Knowledge, option_types};
-use crate::plan::obsolete::is_obsolete;
+use crate::plan::checks::obsolete::is_obsolete;
 use crate::plan::{Slip, slips_of_settings};
 use crate::spec::{self, Diagnostic, Diagnostics, GivenOnLine, Inputs, Names, OptionName, Takes, UnfitSetting};
 use crate::units::{Minor, Version, has_extension};

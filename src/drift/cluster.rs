@@ -5,8 +5,9 @@ use std::collections::BTreeSet;
 use crate::drift::judge::{Judge, Judged, Words, one};
 use crate::drift::{Check, Input, host};
 use crate::observe::inventory::{EtcdFacts, ListedMember, MemberView, kept_silent};
+use crate::plan::checks::health;
+use crate::plan::cure_of_alarm;
 use crate::plan::survey::{Standing, Survey, Surveyed};
-use crate::plan::{cure_of_alarm, health};
 use crate::spec::model::Toggle;
 use crate::units::{MemberId, Minor, Version};
 

@@ -251,7 +251,7 @@ fn version(input: &Input<'_>, member: &Surveyed<'_>) -> Judged {
 
 /// A member that is down, and whose binary cannot start in its cluster.
 fn binary_too_old(input: &Input<'_>, survey: &Survey<'_>, member: &Surveyed<'_>) -> Option<Judged> {
-    let cluster = crate::plan::repair::too_old_for(member, survey, input.knowledge)?;
+    let cluster = crate::plan::steps::repair::too_old_for(member, survey, input.knowledge)?;
     let binary = &member.facts()?.binary;
     let found = format!("the file is {}, which cannot start in a {cluster} cluster", binary.version.as_ref()?);
     Some(one(Some(Words::new(format!("{} is a {cluster} release", binary.path), found))))

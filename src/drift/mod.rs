@@ -31,8 +31,8 @@ pub use checks::{Check, RULES, Severity};
 
 use crate::knowledge::Knowledge;
 use crate::observe::inventory::Inventory;
+use crate::plan::checks::obsolete;
 use crate::plan::model::ReleasePin;
-use crate::plan::obsolete;
 use crate::plan::survey::Survey;
 use crate::spec::model::{Cluster, DriftPolicy};
 use crate::units::{ClusterName, MemberName, Version};

@@ -5,7 +5,7 @@
 use super::{Asked, PASSWORD, Reach};
 use crate::etcd::NO_TLS;
 use crate::observe::inventory::{HostFacts, Inventory, MemberFacts, MemberView, NOT_ASKED, NOT_LET_IN, NOT_THERE};
-use crate::plan::advice::BECOME_ROOT;
+use crate::plan::checks::advice::BECOME_ROOT;
 use crate::units::Advised;
 
 /// Explains why the member cannot be imported, if the cause is missing rights or credentials.

@@ -10,8 +10,8 @@ use std::path::{Path, PathBuf};
 use serde::Serialize;
 use serde_json::Value;
 
-use super::model::{PLAN_FORMAT, Plan};
 use crate::atomic_file::{self, Kind};
+use crate::plan::model::{PLAN_FORMAT, Plan};
 use crate::units::{Bytes, Sha256};
 
 /// What stands in `type`.

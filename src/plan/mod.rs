@@ -5,56 +5,22 @@
 //! here; [`crate::execute`] makes none. The result explains itself: each step has a reason, each gate says what it
 //! waits for, each refusal names what was seen, the rule, and the fix.
 
-pub(crate) mod advice;
-mod anew;
-mod architecture;
-mod backup;
 pub mod basis;
-mod bring_up;
-mod clients;
-mod climb;
-mod config_keys;
+pub(crate) mod checks;
 mod create;
-mod declared;
-mod descent;
-mod estimate;
 pub mod file;
-mod findings;
-mod first_write;
 pub mod grounds;
-pub(crate) mod health;
-mod hold;
-mod hosts;
 pub mod layout;
 pub mod leftovers;
-mod member_list;
 pub mod model;
-mod no_way_down;
-pub(crate) mod obsolete;
-mod options;
-pub mod pace;
-mod packages;
-pub mod raft_snapshots;
-pub mod readd;
-mod releases;
-pub(crate) mod repair;
+pub(crate) mod path;
 pub mod replacing;
-mod requirements;
-mod restart;
-mod restartable;
 pub mod restore;
 pub mod rollback;
-mod room;
 pub mod rules;
-mod rung;
-mod service;
-mod settings;
-mod settle;
-mod start;
+pub(crate) mod steps;
+pub(crate) mod summary;
 pub(crate) mod survey;
-mod target;
-mod upgrade;
-mod v2_content;
 
 #[cfg(any(test, feature = "fuzz"))]
 #[cfg_attr(not(test), allow(dead_code))]
@@ -67,16 +33,39 @@ use std::path::Path;
 
 use crate::knowledge::{Knowledge, MixedRollback};
 use crate::observe::inventory::{HostFacts, Inventory, MemberFacts};
-use crate::plan::findings::{Findings, Words};
+use crate::plan::checks::findings::{Findings, Words};
 use crate::plan::model::{Action, Kind, PLAN_FORMAT, Plan, Refusal, ReleasePin, ReplacementKind, Rung, Summary};
+use crate::plan::path::target::{Direction, Way};
 use crate::plan::replacing::Notes;
 use crate::plan::survey::{Standing, Survey, Surveyed};
-use crate::plan::target::{Direction, Way};
 use crate::runtime::Templates;
 use crate::spec::model::{Cluster, Toggle};
 use crate::units::{Bytes, Minor, Version};
 
-pub use service::IN_A_CONTAINER;
+use checks::anew;
+use checks::health;
+use checks::hosts;
+use checks::obsolete;
+use checks::options;
+use checks::requirements;
+use checks::room;
+pub use checks::service::IN_A_CONTAINER;
+use path::climb;
+use path::descent;
+use path::releases;
+use path::target;
+use steps::backup;
+use steps::bring_up;
+pub use steps::raft_snapshots;
+pub use steps::readd;
+use steps::repair;
+use steps::settings;
+use steps::start;
+use steps::upgrade;
+use steps::v2_content;
+use summary::estimate;
+pub use summary::pace;
+use summary::rung;
 
 /// What the state remembers of how the cluster was made.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -119,17 +108,17 @@ pub struct Input<'a> {
     pub until: Option<Minor>,
 }
 
-pub use backup::{PlannedBackup, plan as plan_backup};
+pub use checks::declared::{Slip, slips as slips_of_settings};
+pub(crate) use checks::health::{NO_SPACE, QUOTA_SHARE_PERCENT, cure_of_alarm, cure_of_not_asked};
+pub(crate) use checks::options::host_of;
+pub(crate) use checks::restartable::restart_refusals;
+pub(crate) use checks::room::HEADROOM as DISK_HEADROOM;
 pub use create::refused as refused_creation;
-pub use declared::{Slip, slips as slips_of_settings};
-pub(crate) use health::{NO_SPACE, QUOTA_SHARE_PERCENT, cure_of_alarm, cure_of_not_asked};
-pub use hold::Held;
-pub(crate) use options::host_of;
-pub use releases::{declared_releases, wanted_releases};
-pub(crate) use releases::{pin_test_restore_releases, test_restore_releases};
-pub(crate) use restartable::restart_refusals;
-pub(crate) use room::HEADROOM as DISK_HEADROOM;
-pub use settings::{differ as options_differ, kept_name as kept_settings_name};
+pub use path::releases::{declared_releases, wanted_releases};
+pub(crate) use path::releases::{pin_test_restore_releases, test_restore_releases};
+pub use steps::backup::{PlannedBackup, plan as plan_backup};
+pub use steps::settings::{differ as options_differ, kept_name as kept_settings_name};
+pub use summary::hold::Held;
 
 /// Makes the plan, or says every reason why there is none. Where the declared version is several steps away, the first is
 /// planned, and the others are foreseen.

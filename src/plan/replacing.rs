@@ -2,7 +2,7 @@
 //! began it may go on.
 
 use crate::observe::inventory::{Inventory, MemberView, RollbackPointFacts};
-use crate::plan::findings::{Findings, Words};
+use crate::plan::checks::findings::{Findings, Words};
 use crate::plan::model::{Action, Plan, REPLACEMENT_FORMAT, Refusal, Replacement, ReplacementKind, ReplacementPhase};
 use crate::plan::rollback::has_process;
 use crate::plan::survey::{Standing, Survey, Surveyed};

@@ -12,7 +12,7 @@ use crate::journal::Entry;
 use crate::observe::inventory::{Device, Holds, Inventory, MemberView, PlaceHere};
 use crate::observe::{Observation, ObserveOptions, SeenFiles, conclude, look_at, peer_names, v2_left, wal};
 use crate::plan::model::{Kind, Plan};
-use crate::plan::pace::{self, StepTook};
+use crate::plan::summary::pace::{self, StepTook};
 use crate::plan::{Creation, Input, basis, plan, refused_creation, replacing, wanted_releases};
 use crate::session::connect::Hosts;
 use crate::session::locks::HostLocks;

@@ -12,7 +12,7 @@ use serde::de::DeserializeOwned;
 
 use crate::journal::Entry;
 use crate::plan::model::{Kind, Plan, StepId};
-use crate::plan::pace::StepTook;
+use crate::plan::summary::pace::StepTook;
 use crate::state::journal_file::{ReadBack, cut_torn_tail, read_journal};
 use crate::state::{State, StateError, write_private};
 use crate::units::ClusterName;

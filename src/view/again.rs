@@ -1,8 +1,8 @@
 //! Commands in advice, with the options that were given: without them the spec is not found, or declares another version.
 
-use super::page::{Page, Tone};
 use crate::units::escape::escape;
 use crate::units::{Version, shell_words};
+use crate::view::terminal::page::{Page, Tone};
 
 /// Commands that do the same wherever they are typed.
 const OF_NO_FOLDER: [&str; 5] = ["explain", "help", "completion", "man", "version"];

@@ -5,10 +5,10 @@ use std::fmt::Write as _;
 use miette::{Diagnostic, GraphicalReportHandler, GraphicalTheme, Severity};
 use serde_json::{Value, json};
 
-use super::page::{Color, NARROWEST, Style, Tone, WIDEST, paint};
-use super::refusal::more_about;
-use super::words::count;
 use crate::units::escape::escape_lines;
+use crate::view::plans::refusal::more_about;
+use crate::view::terminal::page::{Color, NARROWEST, Style, Tone, WIDEST, paint};
+use crate::view::terminal::words::count;
 
 /// All reports, and how many there are.
 ///
@@ -79,7 +79,7 @@ pub fn diagnostics_json<'a>(diagnostics: impl IntoIterator<Item = &'a dyn Diagno
     let errors = diagnostics.iter().filter(|one| severity(**one) == Severity::Error).count();
     json!({
         "type": "diagnostics",
-        "format": super::json::JSON_FORMAT,
+        "format": crate::view::json::JSON_FORMAT,
         "valid": errors == 0,
         "error_count": errors,
         "warning_count": diagnostics.len() - errors,

@@ -6,12 +6,12 @@ use console::measure_text_width;
 use insta::assert_snapshot;
 use time::OffsetDateTime;
 
-use super::*;
 use crate::drift::status::{self, Status};
 use crate::drift::tests::told;
 use crate::drift::{CertificateEnd, Drift};
 use crate::plan::tests::builders::*;
 use crate::units::{RaftIndex, Span};
+use crate::view::*;
 use crate::watch::{Counts, Last, Trouble, change};
 
 const WIDTHS: [usize; 3] = [60, 100, 200];

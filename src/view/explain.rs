@@ -2,13 +2,13 @@
 
 use serde_json::{Value, json};
 
-use super::json::JSON_FORMAT;
-use super::page::{Page, Style, Tone, cell};
 use crate::drift;
 use crate::knowledge::{Explanation, Fact, FactKind, Flag, Knowledge, Replacement, Rung};
 use crate::plan::grounds::{self, Grounds};
 use crate::plan::rules;
 use crate::units::{Rule, RuleKind};
+use crate::view::json::JSON_FORMAT;
+use crate::view::terminal::page::{Page, Style, Tone, cell};
 use crate::{session, spec, watch};
 
 const LABEL: usize = 10;
@@ -223,7 +223,7 @@ mod tests {
     use crate::plan::testing::KNOWLEDGE;
 
     fn style() -> Style {
-        Style { color: super::super::page::Color::Off, width: 100 }
+        Style { color: crate::view::terminal::page::Color::Off, width: 100 }
     }
 
     fn fact(name: &str) -> String {

@@ -2,9 +2,9 @@
 
 use serde_json::Value;
 
-use super::fixtures::upgrade;
 use crate::plan::model::{Foreseen, Plan};
 use crate::units::Span;
+use crate::view::fixtures::upgrade;
 
 /// Texts that mean something to a terminal, HTML, Markdown, Mermaid or Graphviz.
 pub const HOSTILE: &[&str] = &[

@@ -4,10 +4,10 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
-use super::json::JSON_FORMAT;
-use super::page::{Page, Style, Tone, cell};
-use super::words::{count, listed};
 use crate::session::Imported;
+use crate::view::json::JSON_FORMAT;
+use crate::view::terminal::page::{Page, Style, Tone, cell};
+use crate::view::terminal::words::{count, listed};
 
 #[must_use]
 pub fn import_json(file: &Path, cluster: &str, imported: &Imported) -> Value {

@@ -47,7 +47,7 @@ pub fn stale_json(differences: &[String]) -> Value {
     json!({
         "type": "stale",
         "format": JSON_FORMAT,
-        "rule": super::refusal::STALE,
+        "rule": crate::view::plans::refusal::STALE,
         "count": differences.len(),
         "differences": differences,
     })

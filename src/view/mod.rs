@@ -6,40 +6,17 @@
 //! never stops the work: when nobody can read any more (a closed pipe, a lost terminal), it falls silent.
 
 mod again;
-mod area;
-mod availability;
-mod backups;
-mod canvas;
-mod choices;
 mod diagnostic;
-mod drift;
-mod drift_page;
 mod explain;
-mod graph;
-mod history;
+pub(crate) mod health;
 mod import;
 mod json;
-mod kept;
-mod last_words;
-mod live;
-mod markdown;
-mod members;
-mod metrics;
-mod narrate;
 mod notes;
-mod notice;
-mod output;
-mod page;
-mod phrases;
-mod plan;
-mod refusal;
+pub(crate) mod plans;
+pub(crate) mod progress;
+pub(crate) mod records;
 mod report;
-mod reporter;
-mod restore;
-mod status;
-mod step;
-mod summary;
-mod words;
+pub(crate) mod terminal;
 
 #[cfg(test)]
 mod drift_tests;
@@ -61,39 +38,39 @@ pub use crate::session::BackupSummary;
 pub use crate::units::escape::{escape, escape_json, escape_lines, is_hidden};
 pub use crate::units::whole_second;
 pub use again::Again;
-pub use availability::Climbed;
-pub use backups::backups_text;
-pub use choices::{choices_json, choices_text, nothing_json, nothing_text};
 pub use diagnostic::{diagnostics_json, diagnostics_text};
-pub use drift::{drift_json, drift_junit, drift_junit_failed, drift_markdown, drift_text, look_text};
-pub use drift_page::page_html;
 pub use explain::{Explained, all_rules, explain_json, explain_text, names_json, names_text};
-pub use graph::{GraphKind, plan_graph};
-pub use history::{RunRecord, RunState, history_json, history_text, runs_json, runs_text};
+pub use health::drift::{drift_json, drift_junit, drift_junit_failed, drift_markdown, drift_text, look_text};
+pub use health::drift_page::page_html;
+pub use health::metrics::{Looked, drift_metrics, watch_metrics};
+pub use health::notice::{Alert, alerts_json, change_json};
+pub use health::status::{status_json, status_text};
 pub use import::{import_json, import_text};
 #[cfg(test)]
 pub(crate) use json::validate;
 pub use json::{JSON_FORMAT, error_json, json_line, plan_json, refusals_json, stale_json};
-pub use kept::{
-    CleanReport, KeptBackup, Left, PruneReport, Verified, backup_list_json, backup_list_text, clean_done_text,
-    clean_json, clean_text, left_by_text, prune_json, prune_text, under_way_text, unlock_json, unlock_text,
-    verified_json, verified_text,
-};
-pub use last_words::LastWords;
-pub use markdown::plan_markdown;
-pub use metrics::{Looked, drift_metrics, watch_metrics};
 pub use notes::{
     applying_text, backup_json, changed_file_text, diff_text, question_text, report_failed_text, report_json,
     report_text, saved_text, variable_text, version_json, version_text,
 };
-pub use notice::{Alert, alerts_json, change_json};
-pub use output::{Kind as TerminalKind, Output, Terminal};
-pub use page::{Color, NARROWEST, Style, USUAL_WIDTH, WIDEST};
-pub use plan::{last_line, plan_text, rung_text};
-pub use refusal::{error_text, more_about, refusals_text, ruled_error_text, stale_text};
+pub use plans::choices::{choices_json, choices_text, nothing_json, nothing_text};
+pub use plans::graph::{GraphKind, plan_graph};
+pub use plans::markdown::plan_markdown;
+pub use plans::plan::{last_line, plan_text, rung_text};
+pub use plans::refusal::{error_text, more_about, refusals_text, ruled_error_text, stale_text};
+pub use progress::availability::Climbed;
+pub use progress::last_words::LastWords;
+pub use progress::reporter::{Clock, Face, Reporter};
+pub use progress::summary::{RunSummary, summary_text, unexpected_text};
+pub use records::backups::backups_text;
+pub use records::history::{RunRecord, RunState, history_json, history_text, runs_json, runs_text};
+pub use records::kept::{
+    CleanReport, KeptBackup, Left, PruneReport, Verified, backup_list_json, backup_list_text, clean_done_text,
+    clean_json, clean_text, left_by_text, prune_json, prune_text, under_way_text, unlock_json, unlock_text,
+    verified_json, verified_text,
+};
 pub use report::{ReportOf, ReportedBackup, report_html};
-pub use reporter::{Clock, Face, Reporter};
-pub use status::{status_json, status_text};
 #[cfg(test)]
 pub(crate) use strictness::let_through;
-pub use summary::{RunSummary, summary_text, unexpected_text};
+pub use terminal::output::{Kind as TerminalKind, Output, Terminal};
+pub use terminal::page::{Color, NARROWEST, Style, USUAL_WIDTH, WIDEST};

@@ -4,13 +4,13 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
-use super::again::Again;
-use super::json::JSON_FORMAT;
-use super::page::{Page, Style, Tone, paint};
-use super::plan::last_line;
 use crate::plan::model::{PLAN_FORMAT, Plan};
 use crate::session::BackupSummary;
 use crate::units::escape::{escape, escape_lines};
+use crate::view::again::Again;
+use crate::view::json::JSON_FORMAT;
+use crate::view::plans::plan::last_line;
+use crate::view::terminal::page::{Page, Style, Tone, paint};
 
 /// Lines around a change that are shown with it.
 const CONTEXT_LINES: usize = 3;
@@ -52,7 +52,7 @@ pub fn applying_text(plan: &Plan, file: &Path, style: Style) -> String {
 #[must_use]
 pub fn report_text(path: &Path, style: Style) -> String {
     let mut page = Page::new(style);
-    super::summary::row(&mut page, "report", &path.display().to_string());
+    crate::view::progress::summary::row(&mut page, "report", &path.display().to_string());
     page.finish()
 }
 

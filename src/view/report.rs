@@ -15,24 +15,24 @@ use minijinja::syntax::SyntaxConfig;
 use minijinja::{AutoEscape, Environment, UndefinedBehavior};
 use serde_json::{Value, json};
 
-use super::again::Again;
-use super::history::{RunRecord, summary};
-use super::narrate::{Narrator, Pace, Utterance};
-use super::page::Tone;
-use super::phrases::verb;
-use super::plan::{
-    FORESEEN, checks_total, head_facts, last_line, later_title, line_stands_before, no_return_rows, no_return_title,
-    note_sentences, outcome, rung_title, title, what_completes,
-};
-use super::step::{headline, rows};
-use super::summary::{RunSummary, ending_sentence, runs_as_before, use_of_points, way_back};
-use super::words::{grouped, lasting, milliseconds, sentence};
 use crate::execute::event::{Event, UnexpectedLines};
 use crate::journal::{Ending, Line};
 use crate::plan::model::{Kind, NoReturn, Plan, Rung};
 use crate::session::BackupSummary;
 use crate::units::Version;
 use crate::units::escape::{escape, escape_json, escape_lines};
+use crate::view::again::Again;
+use crate::view::plans::phrases::verb;
+use crate::view::plans::plan::{
+    FORESEEN, checks_total, head_facts, last_line, later_title, line_stands_before, no_return_rows, no_return_title,
+    note_sentences, outcome, rung_title, title, what_completes,
+};
+use crate::view::plans::step::{headline, rows};
+use crate::view::progress::narrate::{Narrator, Pace, Utterance};
+use crate::view::progress::summary::{RunSummary, ending_sentence, runs_as_before, use_of_points, way_back};
+use crate::view::records::history::{RunRecord, summary};
+use crate::view::terminal::page::Tone;
+use crate::view::terminal::words::{grouped, lasting, milliseconds, sentence};
 
 const TEMPLATE: &str = include_str!("report/report.html.j2");
 
@@ -220,7 +220,7 @@ fn failures(summary: &RunSummary) -> Vec<Value> {
 }
 
 fn steps(summary: &RunSummary) -> Vec<Value> {
-    let step = |step: &super::summary::StepSummary| {
+    let step = |step: &crate::view::progress::summary::StepSummary| {
         json!({
             "number": step.step.0,
             "title": step.title,
@@ -254,7 +254,7 @@ fn backups(of: &ReportOf<'_>, summary: &RunSummary) -> Vec<Value> {
         again
     };
     let declared = of.plan.map(|plan| &plan.declared.version);
-    let backup = |made: &super::summary::BackupMade| {
+    let backup = |made: &crate::view::progress::summary::BackupMade| {
         let reported = of.backups.iter().find(|backup| backup.kept.id == made.id);
         let kept = reported.map(|backup| &backup.kept);
         let in_place = of.plan.is_some_and(|plan| plan.declared.backup.dir.join(&made.id).as_os_str() == &*made.dir);
@@ -287,7 +287,7 @@ fn backups(of: &ReportOf<'_>, summary: &RunSummary) -> Vec<Value> {
 }
 
 fn points(summary: &RunSummary) -> Vec<Value> {
-    let point = |point: &super::summary::RollbackPointMade| {
+    let point = |point: &crate::view::progress::summary::RollbackPointMade| {
         json!({
             "member": point.member,
             "path": point.path,

@@ -147,7 +147,7 @@ pub fn all_done(plan: &Plan) -> Vec<Event> {
     run.events
 }
 
-/// Of [`super::fixtures::upgrade`], all well but for one log line.
+/// Of [`crate::view::fixtures::upgrade`], all well but for one log line.
 pub fn good() -> (Vec<Event>, Ending) {
     let mut run = Run::default();
     run.prepared();

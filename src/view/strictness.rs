@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use super::json::validate;
+use crate::view::json::validate;
 
 /// What a schema lets through of a whole that holds, with each field left out in turn, and with one more field in each
 /// object: `-summary.leader` may be missing, `+basis.members` may hold whatever else there is. Elements of a list are

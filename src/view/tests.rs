@@ -9,11 +9,11 @@ use console::measure_text_width;
 use insta::assert_snapshot;
 use time::OffsetDateTime;
 
-use super::*;
 use crate::execute::event::{Event, MemberStrip};
 use crate::journal::Ending;
 use crate::plan::model::Plan;
 use crate::units::{Bytes, Revision};
+use crate::view::*;
 
 const WIDTHS: [usize; 3] = [60, 100, 200];
 

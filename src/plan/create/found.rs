@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::member::{create_spec, token_of_all};
 use crate::observe::inventory::{HostFacts, MemberView, kept_silent};
-use crate::plan::findings::{Findings, Words, whom};
+use crate::plan::checks::findings::{Findings, Words, whom};
 use crate::plan::survey::{Standing, Survey, Surveyed};
 use crate::plan::{Creation, Input};
 use crate::runtime::member_args;

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use crate::knowledge::Feature;
-use crate::plan::architecture::ARCH_VARIABLE;
-use crate::plan::findings::{Findings, Words};
+use crate::plan::checks::architecture::ARCH_VARIABLE;
+use crate::plan::checks::findings::{Findings, Words};
 use crate::plan::model::CreateAction;
 use crate::plan::survey::{Standing, Survey, Surveyed};
 use crate::plan::{Input, layout};
@@ -157,7 +157,7 @@ pub fn create_spec(cluster: &Cluster, declared: &Member, environment: BTreeMap<S
 /// Where to listen for what is reached at a URL: on all addresses where the URL has a name, because etcd binds to
 /// addresses only (3.2+ exits on a name).
 fn bindable(url: &str) -> String {
-    match (crate::plan::options::host_of(url), scheme_and_port(url)) {
+    match (crate::plan::checks::options::host_of(url), scheme_and_port(url)) {
         (Some(host), Some((scheme, port))) if host != "localhost" && host.parse::<std::net::IpAddr>().is_err() => {
             format!("{scheme}://0.0.0.0:{port}")
         }
@@ -172,6 +172,6 @@ pub fn scheme_and_port(url: &str) -> Option<(&str, &str)> {
 }
 
 fn is_loopback(url: &str) -> bool {
-    crate::plan::options::host_of(url)
+    crate::plan::checks::options::host_of(url)
         .is_some_and(|host| host == "localhost" || host.parse::<std::net::IpAddr>().is_ok_and(|ip| ip.is_loopback()))
 }

@@ -5,15 +5,19 @@ mod member;
 
 use std::collections::BTreeSet;
 
-use crate::plan::findings::{Findings, Words};
-use crate::plan::hosts::certificates_hold;
+use crate::plan::checks::findings::{Findings, Words};
+use crate::plan::checks::hosts::certificates_hold;
+use crate::plan::checks::{declared, health, room};
 use crate::plan::model::{
     Action, CreateAction, Gate, Kind, PLAN_FORMAT, Plan, Refusal, ReleasePin, Rung, Step, StepId, Summary, Undo,
 };
-use crate::plan::releases::pins;
+use crate::plan::path::releases::pins;
+use crate::plan::path::target;
+use crate::plan::steps::start;
+use crate::plan::steps::upgrade::release_size;
+use crate::plan::summary::estimate;
 use crate::plan::survey::{Standing, Survey};
-use crate::plan::upgrade::release_size;
-use crate::plan::{Input, basis, declared, estimate, health, room, start, target};
+use crate::plan::{Input, basis};
 use crate::spec::model::{Cluster, Runtime};
 use crate::spec::schemes::{self, Misfit};
 use crate::units::{MemberName, Span, Version};

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::observe::inventory::{ListedMember, MemberFacts};
-use crate::plan::findings::{Findings, Words};
+use crate::plan::checks::findings::{Findings, Words};
 use crate::plan::model::{BinaryChange, CreateAction, ReleasePin, RestoreMember};
 use crate::plan::restore::RestoreInput;
 use crate::plan::survey::{Standing, Survey, Surveyed};

@@ -12,16 +12,20 @@ mod under_way;
 use std::collections::BTreeMap;
 
 use crate::knowledge::{KeySpace, Knowledge, RestoreMeans, RestoreRule};
-use crate::plan::findings::{Findings, Words};
+use crate::plan::checks::findings::{Findings, Words};
+use crate::plan::checks::{anew, health, hosts, room};
 use crate::plan::model::{
     CheckOutcome, Kind, PLAN_FORMAT, Plan, Proof, Refusal, ReleasePin, RestoreSource, Rung, Step, Summary,
 };
-use crate::plan::releases::pins;
+use crate::plan::path::releases::pins;
+use crate::plan::path::target;
+use crate::plan::path::target::{Direction, Way};
 use crate::plan::replacing::Notes;
+use crate::plan::steps::start;
+use crate::plan::steps::upgrade::release_size;
+use crate::plan::summary::estimate;
 use crate::plan::survey::{Standing, Survey};
-use crate::plan::target::{Direction, Way};
-use crate::plan::upgrade::release_size;
-use crate::plan::{Input, anew, basis, estimate, health, hosts, replacing, room, start, target};
+use crate::plan::{Input, basis, replacing};
 use crate::runtime::room_for_restore;
 use crate::units::{Bytes, Version};
 
@@ -68,7 +72,12 @@ pub fn plan(from: &RestoreInput<'_>) -> Result<Plan, Vec<Refusal>> {
     hosts_ready(input, &survey, &mut findings);
     survey.members.iter().for_each(|member| anew::forced(member, &mut findings));
     for member in &survey.members {
-        super::architecture::check_restore(member, &input.cluster.version, input.knowledge, &mut findings);
+        crate::plan::checks::architecture::check_restore(
+            member,
+            &input.cluster.version,
+            input.knowledge,
+            &mut findings,
+        );
     }
     members::one_cluster_stays(input, &survey, &mut findings);
     let to_make = members::to_make(input, &survey, &mut findings);

@@ -1,7 +1,7 @@
 //! What a restore does to revisions: whether they can be bumped, and what watchers see if they are not.
 
 use crate::knowledge::{Feature, Knowledge};
-use crate::plan::findings::{Findings, Words};
+use crate::plan::checks::findings::{Findings, Words};
 use crate::plan::model::RestoreSource;
 use crate::plan::restore::RestoreInput;
 use crate::units::{Revision, Version};

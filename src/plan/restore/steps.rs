@@ -9,9 +9,11 @@ use crate::plan::model::{
     Action, BinaryChange, CreateAction, DowngradeOrder, Gate, Proof, ReleasePin, ReplaceAction, Replacement,
     ReplacementPhase, RestoreAction, RestoreMember, RestoreSource, Step, StepId, Undo,
 };
+use crate::plan::path::descent;
 use crate::plan::restore::under_way;
+use crate::plan::summary::estimate;
 use crate::plan::survey::Survey;
-use crate::plan::{Input, create, descent, estimate};
+use crate::plan::{Input, create};
 use crate::units::{MemberName, Sha256, Span, Version};
 
 /// What the steps are made of, all decided.
@@ -54,7 +56,7 @@ fn step(action: Action, why: &str, undo: Undo, estimate: Span) -> Step {
 /// Nothing here is noticed by a client.
 fn make_ready(from: &Ingredients<'_>, steps: &mut Vec<Step>) {
     let cluster = from.input.cluster;
-    let size = from.pins.values().map(|pin| crate::plan::upgrade::release_size(pin)).max().unwrap_or_default();
+    let size = from.pins.values().map(|pin| crate::plan::steps::upgrade::release_size(pin)).max().unwrap_or_default();
     let programs = programs(from);
     if !programs.is_empty() {
         let folder = cluster.runtime.store();

@@ -3,15 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::knowledge::RestoreMeans;
-use crate::plan::findings::{Findings, Words};
+use crate::plan::checks::anew;
+use crate::plan::checks::findings::{Findings, Words};
 use crate::plan::model::{
     BinaryChange, CreateAction, MemberReplacement, REPLACEMENT_FORMAT, Replacement, ReplacementKind, ReplacementPhase,
     RestoreMember, RestoreSource,
 };
 use crate::plan::replacing::{Notes, has_run_since, notes, noun, refuse_wrong, why_touched};
 use crate::plan::restore::{Begin, RestoreInput, version_there};
+use crate::plan::steps::settings;
 use crate::plan::survey::Survey;
-use crate::plan::{anew, settings};
 use crate::units::{MemberName, shell_word};
 
 /// The restore that is to be finished, if one is.

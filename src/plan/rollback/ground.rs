@@ -2,11 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use crate::plan::findings::{Findings, Words};
+use crate::plan::checks::findings::{Findings, Words};
+use crate::plan::checks::options;
+use crate::plan::layout;
 use crate::plan::model::{BinaryChange, ReleasePin};
 use crate::plan::rollback::RollbackInput;
+use crate::plan::steps::settings;
 use crate::plan::survey::{Standing, Survey, Surveyed};
-use crate::plan::{layout, options, settings};
 use crate::units::{Sha256, Version};
 
 /// The rule that is broken where no old binary is kept, or another one than was there.

@@ -21,12 +21,14 @@ pub(super) use steps::has_process;
 pub(super) use swap_back::declared_well;
 
 use crate::knowledge::Rung;
-use crate::plan::findings::{Findings, Words};
+use crate::plan::checks::findings::{Findings, Words};
+use crate::plan::checks::{anew, health};
 use crate::plan::model::{Kind, PLAN_FORMAT, Plan, Refusal, ReplacementKind, Rung as PlannedRung, Step, Summary};
-use crate::plan::readd;
 use crate::plan::replacing::{self, Notes};
+use crate::plan::steps::readd;
+use crate::plan::summary::estimate;
 use crate::plan::survey::{Survey, Surveyed};
-use crate::plan::{Input, anew, basis, estimate, health};
+use crate::plan::{Input, basis};
 use crate::units::{MemberName, Minor, Revision, Sha256, Version};
 use ground::Ground;
 

@@ -1,12 +1,12 @@
 //! The steps that replace the data of a whole cluster and bring it up again, from the phase that the hosts are in.
 
-use crate::plan::estimate;
 use crate::plan::model::{
     Action, BinaryChange, Gate, MemberAction, Moment, Operation, ReplaceAction, Replacement, ReplacementPhase, Role,
     Step, Undo,
 };
+use crate::plan::steps::upgrade::{CAUGHT_UP_ENTRIES, Numbered};
+use crate::plan::summary::estimate;
 use crate::plan::survey::{Standing, Survey};
-use crate::plan::upgrade::{CAUGHT_UP_ENTRIES, Numbered};
 use crate::spec::model::{Cluster, OnFailure};
 use crate::units::{MemberName, Sha256};
 

@@ -4,19 +4,22 @@
 use std::collections::BTreeMap;
 
 use crate::observe::settings::SettingsChange;
-use crate::plan::clients;
-use crate::plan::findings::{Findings, Words};
+use crate::plan::checks::findings::{Findings, Words};
+use crate::plan::checks::{health, hosts};
 use crate::plan::model::{
     Action, BinaryChange, Gate, MemberAction, Moment, Operation, Plan, Refusal, ReleasePin, Replacement, Role, Step,
     Undo,
 };
-use crate::plan::readd;
+use crate::plan::path::target::{Direction, Way};
+use crate::plan::quorum;
 use crate::plan::rollback::ground::{self, Ground, is_on, version};
 use crate::plan::rollback::{Rollback, RollbackInput, assemble};
+use crate::plan::steps::readd;
+use crate::plan::steps::upgrade::{self, Ingredients, Numbered, all_well, hand_over, served_gates};
+use crate::plan::steps::{bring_up, settings, settle};
+use crate::plan::summary::clients;
+use crate::plan::summary::{estimate, rung};
 use crate::plan::survey::{Standing, Survey, Surveyed};
-use crate::plan::target::{Direction, Way};
-use crate::plan::upgrade::{self, Ingredients, Numbered, all_well, hand_over, served_gates};
-use crate::plan::{bring_up, estimate, health, hosts, quorum, rung, settings, settle};
 use crate::spec::model::{OnFailure, Toggle};
 use crate::units::Version;
 

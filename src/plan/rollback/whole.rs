@@ -6,17 +6,19 @@
 
 use std::collections::BTreeMap;
 
-use crate::plan::findings::{Findings, Words};
+use crate::plan::checks::findings::{Findings, Words};
+use crate::plan::checks::{anew, hosts};
 use crate::plan::model::{
     DataCopy, MemberReplacement, REPLACEMENT_FORMAT, Refusal, Replacement, ReplacementKind, ReplacementPhase,
 };
+use crate::plan::path::target::{Direction, Way};
+use crate::plan::replacing;
 use crate::plan::replacing::{has_run_since, may_have_served, why_touched};
 use crate::plan::rollback::ground::{self, Ground};
 use crate::plan::rollback::steps::{give_up, steps};
 use crate::plan::rollback::{By, PointSet, Rollback, RollbackInput, assemble, points};
+use crate::plan::steps::settings;
 use crate::plan::survey::{Survey, Surveyed};
-use crate::plan::target::{Direction, Way};
-use crate::plan::{anew, hosts, replacing, settings};
 use crate::units::{MemberName, Version};
 
 /// From the points that are there.

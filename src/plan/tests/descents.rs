@@ -6,7 +6,8 @@ use super::builders::*;
 use super::settings::by_its_unit;
 use crate::observe::inventory::{MemberFacts, OptionSource};
 use crate::plan::model::{Action, Kind, Plan};
-use crate::plan::{climb, wanted_releases};
+use crate::plan::path::climb;
+use crate::plan::wanted_releases;
 use crate::spec::model::{HoldPoint, SettingsPolicy, Verify};
 use crate::units::{Minor, Version};
 

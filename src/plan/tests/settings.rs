@@ -10,7 +10,7 @@ use crate::observe::settings::{
     FileEdit, KEPT_SETTINGS_FORMAT, KeptSettings, SettingsChange, SettingsFile, SettingsKind,
 };
 use crate::plan::model::{Action, MemberAction, Operation, Plan, Step};
-use crate::plan::settings;
+use crate::plan::steps::settings;
 use crate::plan::survey::Survey;
 use crate::plan::tests::rollback::{back, completed, mixed};
 use crate::spec::model::{SettingsPolicy, V2Content};

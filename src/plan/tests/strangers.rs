@@ -7,11 +7,12 @@ use super::builders::*;
 use super::readd;
 use super::restores::{Wanted, backup, restore};
 use super::rollback::{back, completed, kept, mixed};
-use crate::plan::findings::Findings;
+use crate::plan::checks::findings::Findings;
+use crate::plan::checks::health;
 use crate::plan::model::{Action, BackupAction, CheckOutcome, Refusal, ReplacementPhase};
 use crate::plan::restore::Begin;
 use crate::plan::survey::Survey;
-use crate::plan::{Creation, Input, health, plan_backup};
+use crate::plan::{Creation, Input, plan_backup};
 use crate::runtime::Templates;
 use crate::units::{ClusterId, Revision};
 

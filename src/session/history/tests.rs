@@ -1,4 +1,3 @@
-
 use crate::execute::NONE_CAME_UP;
 use crate::journal::{Effect, EffectResult, Ending, Entry};
 use crate::plan::Creation;

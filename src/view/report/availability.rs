@@ -3,9 +3,9 @@
 use serde_json::{Value, json};
 
 use crate::execute::availability::{Mark, Measured, Strip};
-use crate::view::availability::{answers_sentence, stall_sentence};
-use crate::view::summary::RunSummary;
-use crate::view::words::{grouped, milliseconds};
+use crate::view::progress::availability::{answers_sentence, stall_sentence};
+use crate::view::progress::summary::RunSummary;
+use crate::view::terminal::words::{grouped, milliseconds};
 
 const OF_STEPS_ALONE: &str =
     "The run was cut off before the figures of all of it were written down: these are of the steps that were over.";

@@ -12,9 +12,9 @@ use time::format_description::well_known::Rfc3339;
 use crate::journal::{EffectResult, Entry, GateStage, Line};
 use crate::plan::model::{Plan, StepId};
 use crate::units::MemberName;
-use crate::view::phrases::{effect_name, title};
-use crate::view::step::subject;
-use crate::view::words::milliseconds;
+use crate::view::plans::phrases::{effect_name, title};
+use crate::view::plans::step::subject;
+use crate::view::terminal::words::milliseconds;
 
 /// A bar that is narrower, in percent, would not be seen.
 const NARROWEST: f64 = 0.4;
@@ -109,7 +109,7 @@ fn bars(plan: Option<&Plan>, lines: &[Line]) -> Vec<Bar> {
                     EffectResult::Done { .. } if is_undo => "undo",
                     EffectResult::Done { .. } => "work",
                 };
-                let member = crate::view::phrases::effect(effect, None).0.cloned().or_else(|| about(step));
+                let member = crate::view::plans::phrases::effect(effect, None).0.cloned().or_else(|| about(step));
                 (member, step, effect_name(effect).to_owned(), kind, *took_ms)
             }
             _ => continue,

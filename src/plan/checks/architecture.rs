@@ -1,0 +1,108 @@
+//! `ETCD_UNSUPPORTED_ARCH` for members that already exist. A member may lack it after running a version that supports its
+//! architecture, or a distribution's patched build.
+
+use crate::knowledge::Knowledge;
+use crate::observe::inventory::{MemberFacts, OptionFact, OptionSource};
+use crate::observe::settings::{FileEdit, MOST_FILES, SettingsChange, SettingsFile, SettingsKind};
+use crate::plan::checks::findings::{Findings, Words};
+use crate::plan::path::target::Way;
+use crate::plan::steps::settings::{self, at_start};
+use crate::plan::survey::Surveyed;
+use crate::settings::Rewrite;
+use crate::spec::model::{Cluster, SettingsPolicy};
+use crate::units::Version;
+
+pub const ARCH_VARIABLE: &str = "ETCD_UNSUPPORTED_ARCH";
+
+/// The variable's name among a member's options.
+const OPTION: &str = "unsupported-arch";
+
+/// The architecture, if `version` needs the variable on this host and a start with `facts` would not have it.
+fn missing<'a>(
+    member: &Surveyed<'a>,
+    facts: &MemberFacts,
+    version: &Version,
+    knowledge: &Knowledge,
+) -> Option<&'a str> {
+    let arch = knowledge.features(version).unsupported_arch(&member.host()?.arch)?;
+    // A wrapper script may set it, which only shows in the environment of a running process.
+    let is_unknown = facts.started_by_other && facts.environment_unread;
+    // etcd reads it even when a config file hides all other variables.
+    let is_it = |set: &OptionFact| set.name == OPTION && set.source == OptionSource::Environment && set.value == arch;
+    (!is_unknown && !facts.options.iter().any(is_it)).then_some(arch)
+}
+
+/// Adds a drop-in that sets the variable, if it is missing. A drop-in works however the unit starts etcd.
+pub fn with_variable(mut rewrite: Rewrite, member: &Surveyed<'_>, version: &Version, knowledge: &Knowledge) -> Rewrite {
+    let Some(arch) = missing(member, &rewrite.after, version, knowledge) else { return rewrite };
+    let Some((file, edit)) = drop_in(member, arch) else { return rewrite };
+    let args = &rewrite.after.args;
+    let unchanged = || SettingsChange { files: Vec::new(), args_before: args.clone(), args: args.clone() };
+    let change = rewrite.change.get_or_insert_with(unchanged);
+    if change.files.len() < MOST_FILES {
+        change.files.push(edit);
+        rewrite.after.files.push(file);
+        let (name, value) = (OPTION.to_owned(), arch.to_owned());
+        rewrite.after.options.push(OptionFact { name, value, source: OptionSource::Environment, effective: true });
+    }
+    rewrite
+}
+
+fn drop_in(member: &Surveyed<'_>, arch: &str) -> Option<(SettingsFile, FileEdit)> {
+    let unit = member.host()?.unit.as_ref()?;
+    let path = format!("/etc/systemd/system/{}.d/quorate-arch.conf", unit.name);
+    // A wrong value may come from an environment file, which overrides any drop-in.
+    let is_set = at_start(member.facts()?).options.iter().any(|set| set.name == OPTION);
+    if is_set || unit.drop_ins.contains(&path) || !arch.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
+        return None;
+    }
+    let text = format!("[Service]\nEnvironment={ARCH_VARIABLE}={arch}\n");
+    let edit =
+        FileEdit::of(&SettingsFile { path: path.clone(), kind: SettingsKind::DropIn, text: String::new() }, &text)
+            .ok()?;
+    Some((SettingsFile { path, kind: SettingsKind::Unit, text }, edit))
+}
+
+/// Refuses to upgrade or downgrade a member that would not start, after any rewrite that the spec allows.
+pub fn check_rung(cluster: &Cluster, way: &Way, member: &Surveyed<'_>, knowledge: &Knowledge, findings: &mut Findings) {
+    // Without this, the rewrite would be worked out for every member of every plan.
+    let Some(arch) = member.facts().and_then(|facts| missing(member, &at_start(facts), &way.to, knowledge)) else {
+        return;
+    };
+    let after = settings::after(cluster, way, member, knowledge);
+    if after.is_some_and(|after| missing(member, &after, &way.to, knowledge).is_none()) {
+        return;
+    }
+    let could_rewrite = cluster.rollout.settings == SettingsPolicy::Keep && drop_in(member, arch).is_some();
+    let or_rewrite =
+        if could_rewrite { "; or set settings = \"rewrite\" in the `rollout` block, and quorate adds it" } else { "" };
+    refuse(member, (&way.to, arch), or_rewrite, findings);
+}
+
+/// Refuses to restore onto a member that would not start.
+pub fn check_restore(member: &Surveyed<'_>, version: &Version, knowledge: &Knowledge, findings: &mut Findings) {
+    let Some(facts) = member.facts().filter(|facts| facts.binary.version.as_ref() != Some(version)) else { return };
+    if let Some(arch) = missing(member, &at_start(facts), version, knowledge) {
+        refuse(member, (version, arch), "", findings);
+    }
+}
+
+fn refuse(member: &Surveyed<'_>, (version, arch): (&Version, &str), alternative: &str, findings: &mut Findings) {
+    let Some(host) = member.host() else { return };
+    let by_wrapper = member.facts().is_some_and(|facts| facts.started_by_other);
+    let fix = match (&host.unit, &host.managed) {
+        (Some(unit), _) => format!(
+            "set {ARCH_VARIABLE}={arch} in the environment of {} (`systemctl edit {0}`){}",
+            unit.name,
+            if by_wrapper { " and restart the member" } else { "" }
+        ),
+        (None, Some(managed)) => format!("add the line {ARCH_VARIABLE}={arch} to {}/env", managed.dir),
+        (None, None) => format!("set {ARCH_VARIABLE}={arch} in the member's environment"),
+    };
+    let words = Words {
+        seen: format!("the member would start without {ARCH_VARIABLE}={arch}"),
+        must: format!("etcd {version} exits on {arch} unless that variable is set"),
+        fix: format!("{fix}{alternative}"),
+    };
+    findings.refuse("unsupported-arch", Some(member.view), words, None);
+}

@@ -1,0 +1,203 @@
+//! Options that the spec declares, looked at by themselves: would etcd start with them? By `modules/etcd`: flags and config rules.
+
+use std::collections::BTreeMap;
+
+use crate::knowledge::{ConfigRuleKind, Effect, FlagState, Knowledge, Replacement};
+use crate::plan::checks::findings::{Findings, Words};
+use crate::plan::checks::options::host_of;
+use crate::settings::{FEATURE_GATES, gates, older_form};
+use crate::spec::Takes;
+use crate::units::{Span, Version};
+
+/// What a version would not start with.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Slip {
+    pub option: String,
+    /// The option with its value, where that is what is wrong.
+    pub seen: String,
+    /// For `explain`.
+    pub rule: String,
+    pub must: String,
+    pub fix: String,
+}
+
+/// What of declared options ends the version at its start.
+#[must_use]
+pub fn slips(settings: &BTreeMap<String, String>, version: &Version, knowledge: &Knowledge) -> Vec<Slip> {
+    let unknown = settings.iter().filter_map(|(option, value)| {
+        let (must, fix) = unknown_setting((option, value), version, knowledge)?;
+        Some(Slip { option: option.clone(), seen: option.clone(), rule: "option-removed".to_owned(), must, fix })
+    });
+    let mut slips: Vec<Slip> = unknown.collect();
+    for rule in knowledge.config_rules(version).filter(|rule| rule.effect == Effect::Exits) {
+        for (option, why) in wrong_values(&rule.rule, |option| settings.get(option).map(String::as_str)) {
+            let why = why.map(|why| format!(": {why}")).unwrap_or_default();
+            slips.push(Slip {
+                option: option.to_owned(),
+                seen: format!(
+                    "{option}{}{why}",
+                    settings.get(option).map(|value| format!(" = \"{value}\"")).unwrap_or_default()
+                ),
+                rule: rule.fact.name.clone(),
+                must: rule.fact.what.clone(),
+                fix: rule.fact.fix.clone().unwrap_or_else(|| "correct it, or take it out".to_owned()),
+            });
+        }
+    }
+    slips
+}
+
+/// A new member is started with the declared options.
+pub fn check_all(
+    settings: &BTreeMap<String, String>,
+    version: &Version,
+    knowledge: &Knowledge,
+    findings: &mut Findings,
+) {
+    for slip in slips(settings, version, knowledge) {
+        let seen = format!("`settings` declares {}", slip.seen);
+        findings.refuse(&slip.rule, None, Words { seen, must: slip.must, fix: slip.fix }, None);
+    }
+}
+
+/// A declared option that the version would not start with.
+pub fn refuse_setting(
+    (option, value): (&str, &str),
+    version: &Version,
+    knowledge: &Knowledge,
+    findings: &mut Findings,
+) {
+    if let Some((must, fix)) = unknown_setting((option, value), version, knowledge) {
+        let seen = format!("`settings` declares {option}");
+        findings.refuse("option-removed", None, Words { seen, must, fix }, None);
+    }
+}
+
+/// Options whose value alone breaks a rule, whatever else there is about the member; with each, what is wrong where the value does not
+/// show it.
+pub fn wrong_values<'r, 'v>(
+    rule: &'r ConfigRuleKind,
+    value: impl Fn(&str) -> Option<&'v str>,
+) -> Vec<(&'r str, Option<String>)> {
+    let number = |option: &str| value(option).and_then(|value| value.parse::<u64>().ok());
+    let one = |option: &'r str, is_wrong: bool| is_wrong.then_some((option, None)).into_iter().collect();
+    match rule {
+        ConfigRuleKind::UrlHostsAreIps { options } => wrong_hosts(options, value, |host| {
+            (host != "localhost" && host.parse::<std::net::IpAddr>().is_err())
+                .then(|| format!("\"{host}\" is no IP address"))
+        }),
+        ConfigRuleKind::UrlsHaveHosts { options } => {
+            wrong_hosts(options, value, |host| host.is_empty().then(|| "a URL without a host".to_owned()))
+        }
+        ConfigRuleKind::ValueRefused { option, values, .. } => {
+            one(option, value(option).is_some_and(|value| values.iter().any(|refused| refused == value)))
+        }
+        ConfigRuleKind::ValueOneOf { option, values, any_case } => {
+            let is =
+                |value: &str, allowed: &String| allowed == value || *any_case && allowed.eq_ignore_ascii_case(value);
+            one(option, value(option).is_some_and(|value| !values.iter().any(|allowed| is(value, allowed))))
+        }
+        ConfigRuleKind::NumberOrDuration { option, only_whole } => {
+            let is_good = |value| is_whole(value) || !only_whole && Takes::Duration.refuses(value).is_none();
+            one(option, value(option).is_some_and(|value| !is_good(value)))
+        }
+        ConfigRuleKind::AtMost { option, limit } => one(option, number(option).is_some_and(|number| number > *limit)),
+        ConfigRuleKind::AboveZero { options } => {
+            let is_above = |value: &str| !value.starts_with('-') && !value.trim_matches('0').is_empty();
+            let wrong = options.iter().filter(|option| value(option).is_some_and(|value| !is_above(value)));
+            wrong.map(|option| (option.as_str(), None)).collect()
+        }
+        ConfigRuleKind::ElectionTimeout { heartbeats, at_most } => {
+            let (heartbeat, election) = (number(HEARTBEAT), number(ELECTION));
+            let option = if election.is_some() { ELECTION } else { HEARTBEAT };
+            let why = election_timeout(heartbeat, election, *heartbeats, *at_most);
+            why.map(|why| (option, Some(why))).into_iter().collect()
+        }
+        ConfigRuleKind::FeatureGatesKnown { gates: known } => {
+            let set = gates(value(FEATURE_GATES).unwrap_or_default()).map(|(gate, _)| gate);
+            let unknown: Vec<&str> = set.filter(|gate| !known.iter().any(|known| known == gate)).collect();
+            (!unknown.is_empty()).then(|| (FEATURE_GATES, Some(unknown.join(", ")))).into_iter().collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
+const HEARTBEAT: &str = "heartbeat-interval";
+const ELECTION: &str = "election-timeout";
+
+/// What the version has against a declared option that it does not know, and what to do. `None`: it knows it.
+#[must_use]
+pub fn unknown_setting(
+    (option, value): (&str, &str),
+    version: &Version,
+    knowledge: &Knowledge,
+) -> Option<(String, String)> {
+    if knowledge.has_flag(option, version) {
+        return None;
+    }
+    let (since, fix) = match knowledge.flag_state(option, version) {
+        FlagState::Absent { gone_after, comes_with, instead, .. } => {
+            let since = match (gone_after, &comes_with) {
+                (Some(last), _) => format!(" (last known to {last})"),
+                (None, Some(first)) => format!(" (it comes with {first})"),
+                (None, None) => String::new(),
+            };
+            let is_known = |name: &str| knowledge.has_flag(name, version);
+            let newer = match instead {
+                Some(Replacement::Renamed { to }) if is_known(to) => Some(format!("{to} = \"{value}\"")),
+                Some(Replacement::FeatureGate { gate }) if is_known(FEATURE_GATES) => {
+                    Some(format!("{FEATURE_GATES} = \"{gate}={value}\""))
+                }
+                Some(Replacement::Options { set, when_value })
+                    if when_value.as_ref().is_none_or(|when| when == value)
+                        && set.keys().all(|name| is_known(name)) =>
+                {
+                    let set = set.iter().map(|(name, is)| format!("{name} = \"{}\"", is.replace("{value}", value)));
+                    Some(set.collect::<Vec<_>>().join(" and "))
+                }
+                _ => None,
+            };
+            let older = || {
+                let parts: Option<Vec<_>> = older_form(option, value, version, knowledge).into_iter().collect();
+                parts?.first().map(|(name, value)| format!("{name} = \"{value}\""))
+            };
+            let instead = newer.or_else(|| older().filter(|_| comes_with.is_some()));
+            // An empty text is as good as none.
+            let fix = match (instead.filter(|_| !value.trim().is_empty()), comes_with) {
+                (Some(instead), _) => format!("declare {instead} in its place"),
+                (None, Some(first)) => format!("take it out until the cluster is at {first}"),
+                (None, None) => "take it out".to_owned(),
+            };
+            (since, fix)
+        }
+        _ => (String::new(), "correct its name, or take it out".to_owned()),
+    };
+    Some((format!("{version} does not know this option{since}: it would exit with code 2"), fix))
+}
+
+fn election_timeout(heartbeat: Option<u64>, election: Option<u64>, heartbeats: u32, at_most: Span) -> Option<String> {
+    // etcd's own defaults, the same in all versions: 100 ms and 1000 ms.
+    let (heartbeat, election) = (heartbeat.unwrap_or(100), election.unwrap_or(1000));
+    if election < heartbeat.saturating_mul(u64::from(heartbeats)) {
+        return Some(format!("election-timeout {election} ms is less than {heartbeats} heartbeats of {heartbeat} ms"));
+    }
+    (u128::from(election) > at_most.duration().as_millis())
+        .then(|| format!("election-timeout {election} ms is more than {at_most}"))
+}
+
+fn is_whole(value: &str) -> bool {
+    Takes::Whole { below_zero: false }.refuses(value).is_none()
+}
+
+fn wrong_hosts<'o, 'v>(
+    options: &'o [String],
+    value: impl Fn(&str) -> Option<&'v str>,
+    wrong: impl Fn(&str) -> Option<String>,
+) -> Vec<(&'o str, Option<String>)> {
+    let mut found = Vec::new();
+    for option in options {
+        let urls = value(option).unwrap_or_default().split(',').map(str::trim).filter(|url| !url.is_empty());
+        found.extend(urls.filter_map(host_of).filter_map(&wrong).map(|why| (option.as_str(), Some(why))));
+    }
+    found
+}

@@ -1,0 +1,108 @@
+//! Declared settings that the declared version has made obsolete.
+//!
+//! A spec that describes a running cluster declares options that a later etcd renames or removes. With
+//! `settings = "rewrite"` the upgrade rewrites those options on the members, so the declaration must not block it, nor
+//! count as drift afterwards. A declaration is set aside only while every member agrees with it, in its old or its new
+//! form. It never causes a change, and a removed option that the members do not have is still refused as a mistake.
+
+use std::borrow::Cow;
+
+use crate::knowledge::{FlagState, Knowledge};
+use crate::observe::inventory::{Inventory, MemberFacts, OptionFact, OptionSource};
+use crate::plan::checks::options;
+use crate::plan::model::Note;
+use crate::plan::steps::v2_content;
+use crate::settings::{is_as_declared, live, substitute_value};
+use crate::spec::model::{Cluster, SettingsPolicy};
+use crate::units::Version;
+
+/// Whether `version` has removed the option, or has replaced this value of it with another.
+#[must_use]
+pub fn is_obsolete(option: &str, value: &str, version: &Version, knowledge: &Knowledge) -> bool {
+    matches!(knowledge.flag_state(option, version), FlagState::Absent { gone_after: Some(_), comes_with: None, .. })
+        || substitute_value(option, value, version, knowledge).is_some()
+}
+
+/// Returns the cluster without its obsolete settings, and a warning for each of them.
+pub fn set_aside<'c>(
+    cluster: &'c Cluster,
+    inventory: &Inventory,
+    knowledge: &Knowledge,
+) -> (Cow<'c, Cluster>, Vec<Note>) {
+    let (mut current, mut warnings) = (Cow::Borrowed(cluster), Vec::new());
+    let members = || inventory.members.iter().filter_map(|view| view.host.known()?.member.as_ref());
+    let Some(first) = members().next().filter(|_| cluster.rollout.settings == SettingsPolicy::Rewrite) else {
+        return (current, warnings);
+    };
+    let version = &cluster.version;
+    for (option, value) in &cluster.settings {
+        let is_obsolete = is_obsolete(option, value, version, knowledge);
+        let is_unread = |facts| is_no_longer_read(facts, (option, value), version, knowledge);
+        let is_settled =
+            |facts| is_unread(facts) || (is_obsolete && agrees(facts, (option, value), version, knowledge));
+        if !members().all(is_settled) {
+            continue;
+        }
+        current.to_mut().settings.remove(option);
+        let successors =
+            if is_unread(first) { Vec::new() } else { successors(first, (option, value), version, knowledge) };
+        let successors: Vec<String> = successors.iter().map(|(name, value)| format!("{name} = \"{value}\"")).collect();
+        let fix = match successors.as_slice() {
+            [] => "Remove it from the spec".to_owned(),
+            successors => format!("After the upgrade, replace it with {}", successors.join(" and ")),
+        };
+        let text = format!("{option} = \"{value}\" in `settings` is obsolete in etcd {version} and is ignored. {fix}");
+        warnings.push(Note { rule: "settings-obsolete".to_owned(), member: None, text, source: None });
+    }
+    (current, warnings)
+}
+
+/// Whether the setting is in the member's config file, from which earlier versions read it and `version` does not.
+fn is_no_longer_read(
+    facts: &MemberFacts,
+    (option, value): (&str, &str),
+    version: &Version,
+    knowledge: &Knowledge,
+) -> bool {
+    let Some(flag) = knowledge.flag(option).filter(|flag| flag.not_in_config.is_some()) else { return false };
+    let is_entry = |set: &OptionFact| {
+        set.name == option && set.value == value && matches!(set.source, OptionSource::ConfigFile { .. })
+    };
+    let reads = |release: &&Version| flag.versions.contains(release) && flag.is_read_from_config(release);
+    let last_to_read = knowledge.rungs().iter().filter_map(|rung| knowledge.latest(rung.to)).filter(reads).max();
+    flag.versions.contains(version)
+        && last_to_read.is_some_and(|last| last.minor() < version.minor())
+        && facts.options.iter().any(is_entry)
+}
+
+/// Whether the member runs with the setting, or with what an upgrade to `version` makes of it.
+fn agrees(facts: &MemberFacts, (option, value): (&str, &str), version: &Version, knowledge: &Knowledge) -> bool {
+    let has = |name: &str, value: &str| is_as_declared(name, live(facts, name, knowledge), value);
+    // The v2 API is turned off by a restart of its own, while the old version still knows the option.
+    let enables_v2 = v2_content::option_that_serves(knowledge) == Some(option) && value != "false";
+    if has(option, value) || enables_v2 {
+        return true;
+    }
+    match successors(facts, (option, value), version, knowledge).as_slice() {
+        [] => facts.binary.version.as_ref().is_some_and(|installed| !knowledge.has_flag(option, installed)),
+        successors => successors.iter().all(|(name, value)| has(name, value)),
+    }
+}
+
+/// The options that replace the setting in `version`. Empty if it is simply removed.
+fn successors(
+    facts: &MemberFacts,
+    (option, value): (&str, &str),
+    version: &Version,
+    knowledge: &Knowledge,
+) -> Vec<(String, String)> {
+    let (name, value) = (option.to_owned(), value.to_owned());
+    match knowledge.flag_state(option, version) {
+        FlagState::Absent { .. } if value.trim().is_empty() => Vec::new(),
+        FlagState::Absent { instead, .. } => {
+            let set = OptionFact { name, value, source: OptionSource::Argument, effective: true };
+            options::newer_form(&set, instead, facts)
+        }
+        _ => substitute_value(option, &value, version, knowledge).map(|value| (name, value)).into_iter().collect(),
+    }
+}

@@ -1,0 +1,535 @@
+//! Options: will the new binary take every option of every member? By `modules/etcd`: flags and config rules.
+
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+
+use crate::knowledge::{ConfigRule, ConfigRuleKind, Effect, FlagState, Knowledge, LooksAt, Replacement, YamlType};
+use crate::observe::inventory::{MemberFacts, OptionFact, OptionSource};
+use crate::observe::peer_names;
+use crate::plan::checks::config_keys;
+use crate::plan::checks::declared::wrong_values;
+use crate::plan::checks::findings::{Findings, Words, whom};
+use crate::plan::path::target::Way;
+use crate::plan::steps::settings;
+use crate::plan::steps::upgrade;
+use crate::plan::survey::Surveyed;
+use crate::settings::{FEATURE_GATES, Rewrite, Unfit, gates, line_to_write, older_form};
+use crate::spec::model::{Cluster, SettingsPolicy};
+use crate::units::Version;
+
+/// Checks the members that are not done yet.
+pub fn check(cluster: &Cluster, way: &Way, members: &[Surveyed<'_>], knowledge: &Knowledge, findings: &mut Findings) {
+    let before = findings.refusals.len();
+    let mut options = 0;
+    for member in members.iter().filter(|member| way.left.contains(&member.view.name)) {
+        let rewrite = || settings::proposed(cluster, way, member, knowledge);
+        let check = |rewritten: Option<&Rewrite>, findings: &mut Findings| {
+            check_member((cluster, way, knowledge), member, rewritten, findings)
+        };
+        if cluster.rollout.settings == SettingsPolicy::Rewrite {
+            options += check(rewrite().as_ref(), findings);
+            continue;
+        }
+        let first = findings.refusals.len();
+        options += check(None, findings);
+        // Suggest a rewrite only for a refusal that it resolves. Without a new version no step would perform it.
+        let is_refused = findings.refusals.len() > first && way.from != way.to;
+        let Some(rewritten) = is_refused.then(rewrite).flatten() else { continue };
+        let mut remaining = Findings::default();
+        check(Some(&rewritten), &mut remaining);
+        let is_resolved = |place: &usize| {
+            let refusal = &findings.refusals[*place];
+            !remaining.refusals.iter().any(|other| other.rule == refusal.rule && other.seen == refusal.seen)
+        };
+        if let Some((place, change)) = (first..findings.refusals.len()).rfind(is_resolved).zip(rewritten.change) {
+            let instead = "; or say settings = \"rewrite\" in the `rollout` block: quorate then changes the file as shown, as \
+                           part of the member's step, and back with it";
+            findings.propose(place, instead, change.diff());
+        }
+    }
+    if findings.refusals.len() == before && options > 0 {
+        findings.pass("options-accepted", format!("{options} options of all members are known to {}", way.to));
+        if members.iter().any(|member| upgrade::is_to_change(member, way)) {
+            findings.later("options-accepted", format!("the flag parser of {} is asked before the first stop", way.to));
+        }
+    }
+}
+
+/// Checks the options that the member would start with, after `rewritten` if given. Returns their number.
+fn check_member(
+    (cluster, way, knowledge): (&Cluster, &Way, &Knowledge),
+    member: &Surveyed<'_>,
+    rewritten: Option<&Rewrite>,
+    findings: &mut Findings,
+) -> usize {
+    let Some(facts) = member.facts() else { return 0 };
+    let at_start = match rewritten {
+        Some(rewrite) => Cow::Borrowed(&rewrite.after),
+        None => settings::at_start(facts),
+    };
+    config_keys::check(cluster, (member, &at_start), (present(member, way), &way.to), knowledge, findings);
+    for option in at_start.options.iter().filter(|option| option.effective || !is_in_file(option)) {
+        let stays = rewritten.and_then(|rewrite| why_it_stays(option, rewrite));
+        flag(option, way, member, &at_start, stays, knowledge, findings);
+    }
+    if let Some(change) = rewritten.and_then(|rewrite| rewrite.change.as_ref()) {
+        let files: Vec<&str> = change.files.iter().map(|file| file.path.as_str()).collect();
+        let text = format!("{} of {} is changed in its step, which shows how", files.join(" and "), member.view.name);
+        findings.pass("settings-rewritten", text);
+    }
+    for rule in knowledge.config_rules(&way.to) {
+        let broken = violations((cluster, way, knowledge), rule, member, &at_start);
+        let before = if broken.is_empty() || rewritten.is_none() {
+            Vec::new()
+        } else {
+            violations((cluster, way, knowledge), rule, member, &settings::at_start(facts))
+        };
+        for broken in broken {
+            // No member runs with it yet, so the spec introduces it.
+            let is_declared = rewritten.is_some() && !before.contains(&broken);
+            report(rule, &broken, is_declared, (way, member, &at_start), findings);
+        }
+    }
+    at_start.options.len()
+}
+
+/// Whether the binary that a member had before starts with its config file as it is now. The flag parser, which is asked before
+/// the first stop, does not read that file.
+pub fn check_file(member: &Surveyed<'_>, back_to: &Version, knowledge: &Knowledge, findings: &mut Findings) {
+    let Some(facts) = member.facts().map(settings::at_start) else { return };
+    for rule in knowledge.config_rules(back_to).filter(|rule| rule.effect == Effect::Exits) {
+        let ConfigRuleKind::ConfigKeyType { keys, yaml_type } = &rule.rule else { continue };
+        for (key, is) in config_types(&facts, keys, *yaml_type) {
+            findings.refuse(
+                &rule.fact.name,
+                Some(member.view),
+                Words {
+                    seen: of_type(key, is, member),
+                    must: rule.fact.what.clone(),
+                    fix: rule.fact.fix.clone().unwrap_or_default(),
+                },
+                rule.fact.sources.first().map(ToString::to_string).as_deref(),
+            );
+        }
+    }
+}
+
+/// Why quorate does not rewrite it.
+fn why_it_stays<'r>(option: &OptionFact, rewrite: &'r Rewrite) -> Option<&'r str> {
+    let is_it = |unfit: &&Unfit| unfit.option == option.name && unfit.source == option.source;
+    rewrite.unfit.iter().find(is_it).map(|unfit| unfit.why.as_str())
+}
+
+fn is_in_file(option: &OptionFact) -> bool {
+    matches!(option.source, OptionSource::ConfigFile { .. })
+}
+
+fn flag(
+    option: &OptionFact,
+    way: &Way,
+    member: &Surveyed<'_>,
+    facts: &MemberFacts,
+    stays: Option<&str>,
+    knowledge: &Knowledge,
+    findings: &mut Findings,
+) {
+    let FlagState::Absent { gone_after, comes_with, instead, guards, advice } =
+        knowledge.flag_state(&option.name, &way.to)
+    else {
+        return;
+    };
+    // An empty one is as good as none, as in etcd's own sample of a config file. As an argument it ends the server all the same.
+    let is_empty = option.value.trim().is_empty();
+    if is_empty && option.source != OptionSource::Argument {
+        return;
+    }
+    // An option that the running version does not know either has no effect today: nothing changes with the rung.
+    let known_today = member.etcd().is_none_or(|etcd| {
+        !matches!(knowledge.flag_state(&option.name, &etcd.server_version), FlagState::Absent { .. })
+    });
+    let place = place(option, member);
+    let since = match (gone_after, comes_with.filter(|_| way.goes_down())) {
+        (_, Some(first)) => format!(" (it comes with {first})"),
+        (Some(last), None) => format!(" (last known to {last})"),
+        (None, None) => String::new(),
+    };
+    let unguarded = guards.filter(|_| !guarded_otherwise(option, instead, facts));
+    let other = if is_empty {
+        Vec::new()
+    } else if way.goes_down() {
+        older_form(&option.name, &option.value, &way.to, knowledge).into_iter().flatten().collect()
+    } else {
+        newer_form(option, instead, facts)
+    };
+    let present = present(member, way);
+    let instead = mend(option, &other, (present, &way.to), knowledge);
+    let advice = advice
+        .filter(|_| !way.goes_down())
+        .map_or_else(String::new, |advice| format!(" ({})", advice.trim_end_matches('.')));
+    let stays = stays.map_or_else(String::new, |why| format!(" (by hand: {why})"));
+    let then = if knowledge.flag(&option.name).is_some_and(|flag| flag.stays_on) {
+        format!(
+            "leave the member running until its upgrade ({present} does not start without it once it had it), and plan again"
+        )
+    } else {
+        format!("restart the member while it runs {present}, then plan again")
+    };
+    match option.source {
+        OptionSource::Argument => findings.refuse(
+            "option-removed",
+            Some(member.view),
+            Words {
+                seen: format!("--{} is set {place}", option.name),
+                must: format!("{} does not know this option{since}: it would exit with code 2", way.to),
+                fix: format!("{instead}{advice}{stays}; {then}"),
+            },
+            None,
+        ),
+        OptionSource::Environment | OptionSource::ConfigFile { .. } if known_today && unguarded.is_some() => {
+            findings.refuse(
+                "option-that-guards",
+                Some(member.view),
+                Words {
+                    seen: format!("{} is set {place}", option.name),
+                    must: format!(
+                        "{} does not know this option{since} and ignores it without a word. {}",
+                        way.to,
+                        unguarded.unwrap_or_default()
+                    ),
+                    fix: format!("{instead}{advice}{stays}; {then}"),
+                },
+                None,
+            );
+        }
+        OptionSource::Environment | OptionSource::ConfigFile { .. } if known_today => findings.warn(
+            "option-without-effect",
+            Some(&member.view.name),
+            format!(
+                "{} is set {place}; {} does not know it{since} and ignores it without a word: {instead}{advice}{stays}",
+                option.name, way.to
+            ),
+            None,
+        ),
+        OptionSource::Environment | OptionSource::ConfigFile { .. } => {}
+    }
+}
+
+/// Whether what takes the option's place is set beside it already, to the same effect.
+fn guarded_otherwise(option: &OptionFact, instead: Option<&Replacement>, facts: &MemberFacts) -> bool {
+    let Some(Replacement::Options { set, .. }) = instead else { return false };
+    set.iter().all(|(name, value)| {
+        let wanted = value.replace("{value}", &option.value);
+        facts.option(name).is_some_and(|there| there.value == wanted)
+    })
+}
+
+/// What to do about an option that the version to come does not know. What takes its place may be unknown to the version that
+/// runs: a member that was restarted with it would not come up.
+fn mend(
+    option: &OptionFact,
+    other: &[(String, String)],
+    (present, to): (&Version, &Version),
+    knowledge: &Knowledge,
+) -> String {
+    if other.is_empty() {
+        return "remove it".to_owned();
+    }
+    let text = if is_in_file(option) {
+        let lines: Result<Vec<_>, _> =
+            other.iter().map(|(name, value)| line_to_write(name, value, to, knowledge)).collect();
+        match lines {
+            Ok(lines) => lines.join(" and "),
+            Err(why) => return format!("remove it ({why})"),
+        }
+    } else {
+        other.iter().map(|(name, value)| format!("--{name}={value}")).collect::<Vec<_>>().join(" ")
+    };
+    let takes = |name: &str| !matches!(knowledge.flag_state(name, present), FlagState::Absent { .. });
+    if other.iter().all(|(name, _)| takes(name)) {
+        format!("write {text} instead")
+    } else {
+        format!("remove it ({present} does not take {text}: write that once {to} runs)")
+    }
+}
+
+/// What a member runs when the rung begins.
+fn present<'a>(member: &Surveyed<'a>, way: &'a Way) -> &'a Version {
+    let runs = member.etcd().map(|etcd| &etcd.server_version);
+    runs.or_else(|| member.facts()?.binary.version.as_ref()).unwrap_or(&way.from)
+}
+
+/// What a newer version has in the place of an option that is gone.
+pub(in crate::plan) fn newer_form(
+    option: &OptionFact,
+    instead: Option<&Replacement>,
+    facts: &MemberFacts,
+) -> Vec<(String, String)> {
+    match instead {
+        Some(Replacement::Renamed { to }) => vec![(to.clone(), option.value.clone())],
+        Some(Replacement::FeatureGate { gate }) => {
+            vec![(FEATURE_GATES.to_owned(), format!("{gate}={}", option.value))]
+        }
+        Some(Replacement::Options { set, when_value })
+            if when_value.as_ref().is_none_or(|when| *when == option.value) =>
+        {
+            set.iter().map(|(name, value)| (name.clone(), value.replace("{value}", &option.value))).collect()
+        }
+        Some(Replacement::Url(url)) => {
+            url.options(&option.value, |name| facts.option(name).is_some_and(|set| !set.value.is_empty()))
+        }
+        Some(Replacement::Options { .. } | Replacement::Remove) | None => Vec::new(),
+    }
+}
+
+pub fn place(option: &OptionFact, member: &Surveyed<'_>) -> String {
+    match &option.source {
+        OptionSource::Argument => format!("as an argument of {}", member.view.name),
+        OptionSource::Environment => format!("in the environment of {}", member.view.name),
+        OptionSource::ConfigFile { key, .. } => {
+            let file = member.facts().and_then(|facts| facts.config_file.as_deref()).unwrap_or("its config file");
+            format!("as {key} in {file} of {}", member.view.name)
+        }
+    }
+}
+
+fn report(
+    rule: &ConfigRule,
+    broken: &str,
+    is_declared: bool,
+    (way, member, facts): (&Way, &Surveyed<'_>, &MemberFacts),
+    findings: &mut Findings,
+) {
+    let fact = &rule.fact;
+    let instead = match &rule.rule {
+        ConfigRuleKind::FeatureGatesKnown { gates } => facts.option(FEATURE_GATES).map(|set| known_gates(set, gates)),
+        _ => None,
+    };
+    let source = fact.sources.first().map(ToString::to_string);
+    match rule.effect {
+        Effect::Exits | Effect::RefusesConnections => findings.refuse(
+            &fact.name,
+            Some(member.view),
+            Words {
+                seen: broken.to_owned(),
+                must: match rule.versions.since(&way.to) {
+                    Some(since) if !rule.versions.is_all() => format!("from {since} on: {}", fact.what),
+                    _ => fact.what.clone(),
+                },
+                fix: match (&fact.fix, instead) {
+                    _ if is_declared => "correct it in `settings` of the spec: no member runs with that yet".to_owned(),
+                    (_, Some(instead)) => instead,
+                    (Some(fix), None) => fix.clone(),
+                    (None, None) => "change it while the member still runs its present version".to_owned(),
+                },
+            },
+            source.as_deref(),
+        ),
+        // What holds for the running version as well is nothing that the rung brings.
+        Effect::TakesAnother | Effect::Warns if !rule.versions.contains(&way.from) => {
+            findings.warn(&fact.name, Some(&member.view.name), format!("{broken}. {}", fact.what), source.as_deref());
+        }
+        Effect::TakesAnother | Effect::Warns => {}
+    }
+}
+
+/// What to write where a gate is set that the version does not know.
+fn known_gates(set: &OptionFact, known: &[String]) -> String {
+    let left: Vec<String> = gates(&set.value)
+        .filter(|(gate, _)| known.iter().any(|known| known == gate))
+        .map(|(gate, value)| format!("{gate}={value}"))
+        .collect();
+    let write = match left.as_slice() {
+        [] => format!("take {FEATURE_GATES} out"),
+        left => format!("write {FEATURE_GATES}={} instead", left.join(",")),
+    };
+    format!("{write}, while the member still runs its present version, and restart it; then plan again")
+}
+
+/// What in a member's configuration breaks a rule; one sentence each.
+fn violations(
+    (cluster, way, knowledge): (&Cluster, &Way, &Knowledge),
+    rule: &ConfigRule,
+    member: &Surveyed<'_>,
+    facts: &MemberFacts,
+) -> Vec<String> {
+    if rule.looks_at == LooksAt::ArgumentsAndEnvironment && facts.config_file.is_some() {
+        return Vec::new();
+    }
+    let name = &member.view.name;
+    let value = |option: &str| facts.option(option).map(|set| set.value.as_str());
+    let shown = |option: &str| match facts.option(option) {
+        Some(set) => format!("{option} is \"{}\", set {}", set.value, place(set, member)),
+        None => format!("{option} is not set on {name}"),
+    };
+    match &rule.rule {
+        ConfigRuleKind::SetInOnePlace {} => set_twice(facts)
+            .into_iter()
+            .map(|option| format!("{option} is set both as an argument and in the environment of {name}"))
+            .collect(),
+        ConfigRuleKind::ConfigKeyType { keys, yaml_type } => {
+            config_types(facts, keys, *yaml_type).map(|(key, is)| of_type(key, is, member)).collect()
+        }
+        ConfigRuleKind::ConfigKeysHaveValues { keys } => config_keys::without_value(facts, keys)
+            .map(|key| format!("{key} stands without a value in the config file of {name}"))
+            .collect(),
+        ConfigRuleKind::OffInConfigFile { .. } => config_keys::goes_off(rule, facts, &way.from)
+            .map(|option| format!("the config file of {name} does not set {option}, which is on with {}", way.from))
+            .into_iter()
+            .collect(),
+        ConfigRuleKind::Needs { option, needs } => {
+            let wrong = value(option).is_some() && value(needs).is_none();
+            wrong.then(|| format!("{}, and {needs} is not set", shown(option))).into_iter().collect()
+        }
+        ConfigRuleKind::AtMostOneOf { options } => {
+            // etcd's own sample of a config file has some of them, empty.
+            let is_set = |option: &&String| value(option).is_some_and(|value| !value.is_empty());
+            let set: Vec<_> = options.iter().filter(is_set).cloned().collect();
+            (set.len() > 1).then(|| format!("{} are set on {name}", set.join(" and "))).into_iter().collect()
+        }
+        ConfigRuleKind::DataDirMode { mode } => {
+            let is = facts.data_dir.mode.trim_start_matches('0');
+            let wrong = facts.data_dir.has_member && is != mode.trim_start_matches('0');
+            wrong.then(|| format!("{} has mode {}", facts.data_dir.path, facts.data_dir.mode)).into_iter().collect()
+        }
+        ConfigRuleKind::PeerCertificatesNameHosts { unless } => {
+            if is_on(unless, facts, &way.to, knowledge) {
+                Vec::new()
+            } else {
+                peer_certificate(cluster, member, facts)
+            }
+        }
+        ConfigRuleKind::CertificatesHaveNames {} => facts
+            .certificates
+            .iter()
+            .filter(|certificate| certificate.problem.is_none() && !certificate.option.contains("ca"))
+            // Only whoever is connected to has to bear a name.
+            .filter(|certificate| !certificate.option.contains("client"))
+            .filter(|certificate| certificate.dns_names.is_empty() && certificate.ip_addresses.is_empty())
+            .map(|certificate| format!("{} ({}) has no subject alternative name", certificate.path, certificate.option))
+            .collect(),
+        ConfigRuleKind::OneNameOfARenamedOption {} => replaced(facts, knowledge)
+            .filter_map(|(option, by)| match by {
+                Replacement::Renamed { to } => {
+                    // In a config file a key counts also without a value.
+                    let is_set = |set: &OptionFact| set.name == *to && (set.effective || is_in_file(set));
+                    facts.options.iter().any(is_set).then(|| format!("{option} and {to} are both set on {name}"))
+                }
+                _ => None,
+            })
+            .collect(),
+        ConfigRuleKind::OptionOrItsFeatureGate {} => replaced(facts, knowledge)
+            .filter_map(|(option, by)| match by {
+                Replacement::FeatureGate { gate } => gates(value(FEATURE_GATES).unwrap_or_default())
+                    .any(|(set, _)| set == gate)
+                    .then(|| format!("{option} and its feature gate {gate} are both set on {name}")),
+                _ => None,
+            })
+            .collect(),
+        // Told option by option, with where it is set (`option-without-effect`, `option-that-guards`).
+        ConfigRuleKind::UnknownConfigKeys {}
+        | ConfigRuleKind::ConfigKeysGuard { .. }
+        | ConfigRuleKind::UnknownEnvironment {} => Vec::new(),
+        of_values => wrong_values(of_values, value)
+            .into_iter()
+            .map(|(option, why)| match why {
+                Some(why) => format!("{}: {why}", shown(option)),
+                None => shown(option),
+            })
+            .collect(),
+    }
+}
+
+/// Whether a version finds a switch on, under whichever of its names it knows.
+fn is_on(switch: &str, facts: &MemberFacts, to: &Version, knowledge: &Knowledge) -> bool {
+    let Some(flag) = knowledge.flag(switch) else { return false };
+    let renamed = match &flag.replacement {
+        Some(Replacement::Renamed { to }) => knowledge.flag(to),
+        _ => None,
+    };
+    std::iter::once(flag).chain(renamed).filter(|flag| flag.versions.contains(to)).any(|flag| {
+        facts
+            .option(&flag.name)
+            .is_some_and(|set| set.value == "true" && (!is_in_file(set) || flag.is_read_from_config(to)))
+    })
+}
+
+/// The options that are set and have something else in their place since.
+fn replaced<'f>(facts: &'f MemberFacts, knowledge: &'f Knowledge) -> impl Iterator<Item = (&'f str, &'f Replacement)> {
+    let by = |name: &str| knowledge.flag(name)?.replacement.as_ref();
+    facts.options.iter().filter_map(move |option| Some((option.name.as_str(), by(&option.name)?)))
+}
+
+/// The host of a URL; `None` for one that has none by its nature (unix sockets).
+pub fn host_of(url: &str) -> Option<&str> {
+    let (scheme, rest) = url.split_once("://")?;
+    if scheme.starts_with("unix") {
+        return None;
+    }
+    let authority = rest.split('/').next().unwrap_or_default();
+    match authority.strip_prefix('[') {
+        Some(six) => six.split(']').next(),
+        None => Some(authority.rsplit_once(':').map_or(authority, |(host, _)| host)),
+    }
+}
+
+fn set_twice(facts: &MemberFacts) -> Vec<String> {
+    let from = |source: fn(&OptionSource) -> bool| -> BTreeSet<&str> {
+        facts.options.iter().filter(|option| source(&option.source)).map(|option| option.name.as_str()).collect()
+    };
+    let environment = from(|source| matches!(source, OptionSource::Environment));
+    if environment.is_empty() {
+        return Vec::new();
+    }
+    let arguments = from(|source| matches!(source, OptionSource::Argument));
+    arguments.intersection(&environment).map(|&name| name.to_owned()).collect()
+}
+
+fn of_type(key: &str, is: &str, member: &Surveyed<'_>) -> String {
+    format!("{key} in the config file of {} is of type {is}", member.view.name)
+}
+
+fn config_types<'f>(
+    facts: &'f MemberFacts,
+    keys: &'f [String],
+    wanted: YamlType,
+) -> impl Iterator<Item = (&'f str, &'f str)> {
+    facts.options.iter().filter_map(move |option| match &option.source {
+        OptionSource::ConfigFile { key, yaml_type } if keys.contains(key) && !wanted.takes(yaml_type) => {
+            Some((key.as_str(), yaml_type.as_str()))
+        }
+        _ => None,
+    })
+}
+
+/// With either of these a member asks its peers for certificates; without, nobody shows one.
+const ASKS_PEERS: [&str; 2] = ["peer-client-cert-auth", "peer-ca-file"];
+
+/// The certificate that a member shows to its peers must name the address it connects from, or a name that leads there.
+fn peer_certificate(cluster: &Cluster, member: &Surveyed<'_>, facts: &MemberFacts) -> Vec<String> {
+    let asks = |name: &&str| facts.option(name).is_some_and(|set| !set.value.is_empty() && set.value != "false");
+    let Some(certificate) = peer_names::shown_to_peers(&facts.certificates).filter(|_| ASKS_PEERS.iter().any(asks))
+    else {
+        return Vec::new();
+    };
+    let name = &member.view.name;
+    let declared = cluster.members.iter().find(|declared| declared.name == *name).map_or("", |found| &found.address);
+    let Some(address) = peer_names::peer_address(member.etcd(), declared) else { return Vec::new() };
+    // A certificate without any name is not checked by etcd.
+    let nameless = certificate.ip_addresses.is_empty() && certificate.dns_names.is_empty();
+    if certificate.problem.is_some() || nameless || peer_names::names_address(certificate, address) {
+        return Vec::new();
+    }
+    let named = certificate.ip_addresses.iter().chain(&certificate.dns_names).map(String::as_str).collect::<Vec<_>>();
+    let named = named.join(", ");
+    let path = &certificate.path;
+    if certificate.dns_names.is_empty() {
+        return vec![format!("{path} names [{named}], not {address}, from where {name} talks to its peers")];
+    }
+    if certificate.not_found_by.is_empty() {
+        return Vec::new();
+    }
+    let finders = whom(&certificate.not_found_by, "finds", "find");
+    vec![format!(
+        "{path} names [{named}], and {finders} {address}, from where {name} talks to its peers, under none of these"
+    )]
+}

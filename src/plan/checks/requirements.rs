@@ -1,0 +1,333 @@
+//! Requirements: what the rung demands by `modules/etcd`, held against what was seen.
+
+use crate::knowledge::{
+    Affected, Change, Check, Cure, Downgrade, Hazard, HazardKind, Knowledge, Requirement, Rung, Severity, When,
+};
+use crate::observe::inventory::MemberFacts;
+use crate::plan::checks::advice;
+use crate::plan::checks::findings::{Findings, Words};
+use crate::plan::path::target::Way;
+use crate::plan::steps::v2_content;
+use crate::plan::steps::{first_write, raft_snapshots, settings};
+use crate::plan::survey::{Survey, Surveyed};
+use crate::spec::model::{Cluster, SettingsPolicy, Users};
+
+/// Holds every requirement, hazard and silent change of a rung against the cluster.
+pub fn check(
+    rung: &Rung,
+    way: &Way,
+    survey: &Survey<'_>,
+    (cluster, knowledge): (&Cluster, &Knowledge),
+    findings: &mut Findings,
+) {
+    let can_switch_api = || v2_content::can_switch_api(cluster, survey, way, knowledge);
+    let check_v2 = |requirement: &Requirement, findings: &mut Findings| {
+        let alternative = || can_switch_api().then(|| advice::to_retire_v2_api(cluster, survey));
+        with_alternative(findings, |findings| one(requirement, way, survey, findings), alternative);
+    };
+    for requirement in rung.requirements_for(&way.to) {
+        match &requirement.check {
+            Check::V2UsersSetOption { option } => {
+                v2_users_set(requirement, option, (cluster, way, knowledge), survey, findings);
+            }
+            Check::OptionOff { option } if v2_content::option_that_serves(knowledge) == Some(option) => {
+                check_v2(requirement, findings);
+            }
+            Check::NoV2Content {} => {
+                check_v2(requirement, findings);
+                v2_keys_out_of_sight(requirement, (cluster, way, knowledge), survey, findings);
+            }
+            Check::AuthFrozen {} if cluster.rollout.users == Users::Frozen => {
+                if is_authentication_on(survey) {
+                    let text =
+                        format!("by users = \"frozen\" in the `rollout` block, this holds: {}", requirement.fact.what);
+                    findings.warn(&requirement.fact.name, None, text, None);
+                }
+            }
+            _ => one(requirement, way, survey, findings),
+        }
+    }
+    for hazard in rung.hazards_for(&way.to) {
+        hazard_of(hazard, (knowledge, way), survey, findings);
+    }
+    for change in rung.changes_for(&way.to) {
+        silent_change(change, survey, findings);
+    }
+}
+
+/// Appends a sentence to the advice of the refusals that `check` adds. The advice in `modules/etcd` covers only the
+/// manual fix, because what quorate can offer depends on the spec.
+fn with_alternative(
+    findings: &mut Findings,
+    check: impl FnOnce(&mut Findings),
+    alternative: impl FnOnce() -> Option<String>,
+) {
+    let first = findings.refusals.len();
+    check(findings);
+    let Some(alternative) = (findings.refusals.len() > first).then(alternative).flatten() else { return };
+    for refusal in &mut findings.refusals[first..] {
+        refusal.fix = format!("{} {alternative}", refusal.fix);
+    }
+}
+
+/// The same of a way down.
+pub fn check_down(downgrade: &Downgrade, way: &Way, survey: &Survey<'_>, findings: &mut Findings) {
+    for requirement in downgrade.requirements.iter().filter(|requirement| requirement.targets.contains(&way.to)) {
+        one(requirement, way, survey, findings);
+    }
+}
+
+fn one(requirement: &Requirement, way: &Way, survey: &Survey<'_>, findings: &mut Findings) {
+    match &requirement.check {
+        Check::MinimumPatch { at_least, when } => {
+            if !applies(*when, survey) {
+                return;
+            }
+            for member in &survey.members {
+                if let Some(etcd) = member.etcd()
+                    && etcd.server_version.minor() == way.live_minor()
+                    && etcd.server_version < *at_least
+                {
+                    broken(
+                        requirement,
+                        Some(member),
+                        format!("{} runs {}", member.view.name, etcd.server_version),
+                        findings,
+                    );
+                }
+            }
+        }
+        Check::OptionOff { option } => {
+            for member in &survey.members {
+                if let Some(set) = member.facts().and_then(|facts| facts.option(option))
+                    && set.value != "false"
+                {
+                    broken(
+                        requirement,
+                        Some(member),
+                        format!("{option} is \"{}\" on {}", set.value, member.view.name),
+                        findings,
+                    );
+                }
+            }
+        }
+        Check::AuthFrozen {} | Check::AuthDisabled {} => {
+            if is_authentication_on(survey) {
+                broken(requirement, None, "authentication is enabled".to_owned(), findings);
+            }
+        }
+        Check::NoV2Content {} => {
+            let (keys, others) = (v2_keys(survey), v2_content::others(survey));
+            if keys.is_some() || !others.is_empty() {
+                let hidden = v2_content::hidden(survey);
+                let which = match hidden.as_slice() {
+                    [] => String::new(),
+                    paths => format!(", some below {}, which no listing shows", paths.join(", ")),
+                };
+                let others = match others.as_slice() {
+                    [] => String::new(),
+                    names => format!(", and what else the new version does not bear: {}", names.join(", ")),
+                };
+                let keys = keys.unwrap_or_default();
+                broken(requirement, None, format!("the cluster holds {keys} keys of the v2 API{which}{others}"), findings);
+            }
+        }
+        // What the health checks, the way, the options and the steps themselves see to on every rung.
+        Check::OneMinorBelow {}
+        | Check::AllMembersHealthy {}
+        | Check::NoAlarms {}
+        | Check::EveryListedMemberAnswers {}
+        | Check::MembershipFrozen {}
+        | Check::BackupBeforeFirstStop {}
+        | Check::RollbackPointOfEachMember {}
+        | Check::OptionsAccepted {}
+        | Check::NoLearners {}
+        // Held against what will be set: by `check`.
+        | Check::V2UsersSetOption { .. } => {}
+    }
+}
+
+fn is_authentication_on(survey: &Survey<'_>) -> bool {
+    survey.serving().any(|(_, etcd)| etcd.auth_enabled == Some(true))
+}
+
+/// Where a member does not serve the v2 API, its files tell of keys that are there still. Where only its newest raft snapshot could
+/// be looked at, they may have been deleted since.
+fn v2_keys_out_of_sight(
+    requirement: &Requirement,
+    (cluster, way, knowledge): (&Cluster, &Way, &Knowledge),
+    survey: &Survey<'_>,
+    findings: &mut Findings,
+) {
+    let serve_again = advice::to_serve_v2_again(cluster);
+    if let Some(left) = v2_content::out_of_sight(survey) {
+        let fix = if v2_content::can_switch_api(cluster, survey, way, knowledge) {
+            format!("to read them first, {serve_again}. {}", advice::to_retire_v2_api(cluster, survey))
+        } else {
+            "enable the v2 API by hand, restart the members one by one, and move or delete the keys".to_owned()
+        };
+        let words = Words {
+            seen: format!("the members hold {}, and do not serve it", v2_content::counted(left)),
+            must: requirement.fact.what.clone(),
+            fix,
+        };
+        let source = requirement.fact.sources.first().map(ToString::to_string);
+        findings.refuse(&requirement.fact.name, None, words, source.as_deref());
+        return;
+    }
+    let holds = |member: &&Surveyed<'_>| {
+        let facts = member.facts().map(|facts| &facts.data_dir);
+        let snap = facts.filter(|facts| facts.v2_left.is_none()).and_then(|facts| facts.newest_snap.as_ref());
+        member.etcd().is_some_and(|etcd| etcd.v2_keys.is_none()) && snap.is_some_and(|snap| snap.v2_keys)
+    };
+    let names: Vec<&str> = survey.members.iter().filter(holds).map(|member| member.view.name.as_str()).collect();
+    if !names.is_empty() {
+        let fact = &requirement.fact;
+        let text = format!(
+            "keys of the v2 API, which is not served, are in the newest raft snapshot of {}: where they are there still, the \
+             run ends before the first stop. {} To have them back in sight: {serve_again}; then `v2_content` says what becomes of \
+             them",
+            names.join(", "),
+            fact.what,
+        );
+        findings.warn(&fact.name, None, text, fact.sources.first().map(ToString::to_string).as_deref());
+    }
+}
+
+fn v2_users_set(
+    requirement: &Requirement,
+    option: &str,
+    (cluster, way, knowledge): (&Cluster, &Way, &Knowledge),
+    survey: &Survey<'_>,
+    findings: &mut Findings,
+) {
+    let Some(keys) = v2_keys(survey) else { return };
+    let is_declared_off = cluster.settings.get(option).is_some_and(|value| value == "false");
+    if is_declared_off && cluster.rollout.settings == SettingsPolicy::Rewrite {
+        let seen = format!("{keys} keys of the v2 API, and `settings` declares {option} = \"false\"");
+        let fix = format!("take {option} out of `settings`: quorate then sets it with the new binary");
+        findings.refuse(&requirement.fact.name, None, Words { seen, must: requirement.fact.what.clone(), fix }, None);
+        return;
+    }
+    let is_on = |facts: &MemberFacts| facts.option(option).is_some_and(|set| set.value != "false");
+    for member in &survey.members {
+        if settings::after(cluster, way, member, knowledge).is_none_or(|facts| is_on(&facts)) {
+            continue;
+        }
+        let seen = format!("{keys} keys of the v2 API, and {option} is not set on {}", member.view.name);
+        let alternative = || {
+            settings::proposed(cluster, way, member, knowledge).filter(|rewrite| is_on(&rewrite.after))?;
+            Some(
+                "Or set settings = \"rewrite\" in the `rollout` block: quorate then sets it with the new binary."
+                    .to_owned(),
+            )
+        };
+        with_alternative(findings, |findings| broken(requirement, Some(member), seen, findings), alternative);
+    }
+}
+
+pub fn applies(when: When, survey: &Survey<'_>) -> bool {
+    match when {
+        When::Always => true,
+        When::AuthEnabled => survey.serving().any(|(_, etcd)| etcd.auth_enabled != Some(false)),
+        When::HasLearners => survey.serving().any(|(_, etcd)| etcd.members.iter().any(|member| member.is_learner)),
+    }
+}
+
+fn v2_keys(survey: &Survey<'_>) -> Option<u64> {
+    survey.serving().filter_map(|(_, etcd)| etcd.v2_keys).max().filter(|keys| *keys > 0)
+}
+
+fn broken(requirement: &Requirement, member: Option<&Surveyed<'_>>, seen: String, findings: &mut Findings) {
+    let fact = &requirement.fact;
+    let source = fact.sources.first().map(ToString::to_string);
+    match requirement.severity {
+        Severity::Refuse => findings.refuse(
+            &fact.name,
+            member.map(|member| member.view),
+            Words {
+                seen,
+                must: fact.what.clone(),
+                fix: fact.fix.clone().or_else(|| fact.why.clone()).unwrap_or_else(|| "see the source".to_owned()),
+            },
+            source.as_deref(),
+        ),
+        Severity::Warn => findings.warn(
+            &fact.name,
+            member.map(|member| &member.view.name),
+            format!("{seen}. {}", fact.what),
+            source.as_deref(),
+        ),
+    }
+}
+
+fn hazard_of(hazard: &Hazard, (knowledge, way): (&Knowledge, &Way), survey: &Survey<'_>, findings: &mut Findings) {
+    let fact = &hazard.fact;
+    let source = fact.sources.first().map(ToString::to_string);
+    match &hazard.hazard {
+        // A step of its own writes something first.
+        HazardKind::SnapshotAheadOfDatabase { .. } | HazardKind::LogReplayedIntoDatabase
+            if matches!(hazard.cure, Cure::V3WriteOnOldVersion) => {}
+        HazardKind::SnapshotAheadOfDatabase { .. } | HazardKind::LogReplayedIntoDatabase => {
+            let names = first_write::concerned(&hazard.hazard, way, survey);
+            if !names.is_empty() {
+                let seen = format!("nothing was ever written through the v3 API ({})", names.join(", "));
+                let fix = fact.fix.clone().unwrap_or_else(|| "see the source".to_owned());
+                findings.refuse(&fact.name, None, Words { seen, must: fact.what.clone(), fix }, source.as_deref());
+            }
+        }
+        HazardKind::V2EntriesInWal { .. } | HazardKind::LogBeginsIn { .. } => match &hazard.cure {
+            // A step of its own finds and clears them.
+            Cure::RaftSnapshotByNoOps { snapshot_count_option } => {
+                raft_snapshots::check(hazard, snapshot_count_option, (knowledge, way), survey, findings);
+            }
+            Cure::V3WriteOnOldVersion | Cure::PatchFirst { .. } | Cure::Abstain => findings.refuse(
+                &fact.name,
+                None,
+                Words {
+                    seen: "whether the WALs of the members hold what the new version cannot read is not known"
+                        .to_owned(),
+                    must: fact.what.clone(),
+                    fix: fact.fix.clone().unwrap_or_else(|| "see the source".to_owned()),
+                },
+                source.as_deref(),
+            ),
+        },
+        HazardKind::NewRaftEntry { option } => {
+            for member in &survey.members {
+                if member.facts().and_then(|facts| facts.option(option)).is_some_and(|set| set.value != "false") {
+                    findings.warn(&fact.name, Some(&member.view.name), fact.what.clone(), source.as_deref());
+                }
+            }
+        }
+        // Membership is frozen by a gate of every step, and old patches are refused by a requirement of their own.
+        HazardKind::MembershipStoresDiffer { .. }
+        | HazardKind::MemberAddedWhileMixed
+        | HazardKind::LeasesExpireDifferently => {}
+    }
+}
+
+fn silent_change(change: &Change, survey: &Survey<'_>, findings: &mut Findings) {
+    let sets = |member: &Surveyed<'_>, options: &[String]| {
+        member.facts().is_some_and(|facts| options.iter().any(|option| facts.option(option).is_some()))
+    };
+    let affected = |member: &Surveyed<'_>| match &change.affects {
+        Affected::EveryMember {} => true,
+        Affected::MembersWithout { options } => member.facts().is_some() && !sets(member, options),
+        Affected::MembersWith { options } => sets(member, options),
+        Affected::MembersWithConfigFile {} => member.facts().is_some_and(|facts| facts.config_file.is_some()),
+        Affected::MembersWithoutRaftSnapshot {} => {
+            member.facts().is_some_and(|facts| facts.data_dir.has_member && facts.data_dir.newest_snap.is_none())
+        }
+        Affected::MembersWithPeerTls {} => sets(member, &["peer-cert-file".to_owned(), "peer-auto-tls".to_owned()]),
+        Affected::V2Users {} => v2_keys(survey).is_some(),
+    };
+    let names: Vec<String> =
+        survey.members.iter().filter(|member| affected(member)).map(|member| member.view.name.to_string()).collect();
+    if names.is_empty() {
+        return;
+    }
+    let whom = if names.len() == survey.members.len() { "all members".to_owned() } else { names.join(", ") };
+    let source = change.fact.sources.first().map(ToString::to_string);
+    findings.warn(&change.fact.name, None, format!("{} ({whom})", change.fact.what), source.as_deref());
+}

@@ -1,0 +1,86 @@
+//! Runs the planner's checks for a restart of every member on the version that it has, without making a plan.
+//!
+//! Drift reports the result, so a check that is added to the planner is reported by drift too.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use crate::knowledge::Knowledge;
+use crate::observe::inventory::Inventory;
+use crate::plan::checks::findings::Findings;
+use crate::plan::checks::{anew, health};
+use crate::plan::model::{Refusal, ReleasePin};
+use crate::plan::path::target::{self, Direction, Way};
+use crate::plan::steps::upgrade;
+use crate::plan::survey::Survey;
+use crate::plan::{Creation, Input, checks_before_change};
+use crate::runtime::Templates;
+use crate::spec::model::{Cluster, SettingsPolicy};
+use crate::units::{MemberName, Version};
+
+/// Every reason why the planner would refuse to restart a member with the files that it has now.
+///
+/// Refusals that concern the run and not the state of the members (fewer than three members, disk space on the
+/// controller, how the backup is verified) are left out.
+pub fn restart_refusals(
+    cluster: &Cluster,
+    inventory: &Inventory,
+    knowledge: &Knowledge,
+    releases: &[ReleasePin],
+) -> Vec<Refusal> {
+    let survey = Survey::of(inventory);
+    let mut findings = Findings::default();
+    anew::check(&survey, &mut findings);
+    health::check(cluster, &survey, knowledge, &mut findings);
+
+    // A reboot restarts a member too, and rewrites nothing.
+    let mut cluster = Cluster { settings: BTreeMap::new(), ..cluster.clone() };
+    cluster.rollout.settings = SettingsPolicy::Keep;
+    let mut of_restart = Findings::default();
+    if let Some(newest) = survey.serving().map(|(_, etcd)| &etcd.server_version).max() {
+        cluster.version = newest.clone();
+        target::find(&cluster, &survey, knowledge, &mut of_restart);
+    }
+    let templates = Templates::default();
+    for (version, left) in members_by_version(&survey, &cluster.version.clone()) {
+        cluster.version = version.clone();
+        let input = Input {
+            cluster: &cluster,
+            state_dir: Path::new(""),
+            modules_dir: None,
+            templates: &templates,
+            inventory,
+            knowledge,
+            releases,
+            missing_releases: &[],
+            held: None,
+            creation: Creation::NotKnown,
+            cut_off: false,
+            until: None,
+        };
+        let sizes = releases.iter().filter(|pin| pin.version == version).map(upgrade::release_size);
+        let release_size = sizes.max().unwrap_or_default();
+        let way = Way {
+            from: version.clone(),
+            to: version,
+            left,
+            cluster_version_behind: false,
+            direction: Direction::Up,
+            told_down_to: None,
+        };
+        checks_before_change(&input, &survey, &way, release_size, &mut of_restart);
+    }
+    findings.refusals.extend(of_restart.refusals.into_iter().filter(|refusal| refusal.member.is_some()));
+    findings.refusals
+}
+
+/// Groups the members by the version that they run or, if stopped, that is installed.
+fn members_by_version(survey: &Survey<'_>, fallback: &Version) -> BTreeMap<Version, BTreeSet<MemberName>> {
+    let mut groups: BTreeMap<Version, BTreeSet<MemberName>> = BTreeMap::new();
+    for member in &survey.members {
+        let Some(facts) = member.facts() else { continue };
+        let version = member.etcd().map(|etcd| &etcd.server_version).or(facts.binary.version.as_ref());
+        groups.entry(version.unwrap_or(fallback).clone()).or_default().insert(member.view.name.clone());
+    }
+    groups
+}

@@ -1,0 +1,375 @@
+//! Room: do the disks of each host take all that the plan will put on them? What shares a file system is summed up.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::observe::inventory::{Device, Holds, PlaceHere, Room};
+use crate::plan::Input;
+use crate::plan::checks::advice;
+use crate::plan::checks::findings::{Findings, Words};
+use crate::plan::checks::hosts::{rollback_point_size, takes_rollback_points};
+use crate::plan::model::{BackupAction, BinaryChange};
+use crate::plan::path::target;
+use crate::plan::path::target::Way;
+use crate::plan::steps::backup;
+use crate::plan::survey::{Survey, Surveyed};
+use crate::runtime::FIRST_LOG;
+use crate::spec::model::{Runtime, Toggle, Verify};
+use crate::units::{Bytes, MemberName};
+
+/// What is left free on a file system beyond what is put there.
+pub const HEADROOM: Bytes = Bytes::mebi(64);
+
+/// Something that will take room on a host.
+struct Claim<'a> {
+    member: &'a Surveyed<'a>,
+    rule: &'static str,
+    /// Where it is put, as in "the file system of …".
+    place: String,
+    /// What it is, as in "16 MB for …".
+    purpose: String,
+    size: Bytes,
+    free: Bytes,
+    device: Option<Device>,
+}
+
+/// A file system of a host. One that was not told of stands for each place by itself.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum FileSystem<'a> {
+    Known { host: &'a str, device: Device },
+    OfPlace { number: usize },
+}
+
+/// Checks the hosts of members that are not done. `release_size` is what a release takes.
+pub fn check(input: &Input<'_>, survey: &Survey<'_>, way: &Way, release_size: Bytes, findings: &mut Findings) {
+    let (mut hosts, mut claims) = (BTreeSet::new(), Vec::new());
+    let copies = takes_rollback_points(input.cluster, survey, way);
+    let left = || survey.members.iter().filter(|member| way.left.contains(&member.view.name));
+    for member in left() {
+        store_writable(input, member, findings);
+        if !target::runs(member, &way.to) {
+            binary_replaceable(member, findings);
+        }
+        store(input, member, release_size, (&mut hosts, &mut claims));
+        beside_the_binary(member, release_size, &mut claims);
+        if copies == Toggle::On {
+            rollback_point(member, &mut claims);
+        } else {
+            next_start(member, &mut claims);
+        }
+    }
+    if !way.left.is_empty() {
+        backup_scratch(input, survey, &mut claims);
+    }
+    hold(claims, findings);
+}
+
+/// Checks the machine that quorate runs on: the backup has to fit there, and what is restored of it on trial.
+pub fn check_here(input: &Input<'_>, survey: &Survey<'_>, action: &BackupAction, findings: &mut Findings) {
+    let source = survey.member(&action.member);
+    let Some(facts) = source.and_then(Surveyed::facts) else { return };
+    let database = facts.data_dir.db_size.unwrap_or_default().0;
+    let v3 = if action.v3.is_some() { database } else { 0 };
+    let v2 = if action.v2.is_some() { rollback_point_size(facts).0.saturating_sub(database) } else { 0 };
+    let backup = v3.saturating_add(v2);
+    let size = |place: &PlaceHere| match (place.holds, action.verify) {
+        (Holds::Backups, _) => backup,
+        (Holds::Trials, Verify::Restore) => backup.saturating_add(FIRST_LOG.0),
+        (Holds::Trials, Verify::Hash) => 0,
+    };
+    let mut file_systems: BTreeMap<Device, Vec<&PlaceHere>> = BTreeMap::new();
+    for place in input.inventory.places_here.iter().filter(|place| size(place) > 0) {
+        file_systems.entry(place.device).or_default().push(place);
+    }
+    for places in file_systems.values() {
+        let needed = Bytes(places.iter().fold(HEADROOM.0, |sum, place| sum.saturating_add(size(place))));
+        let free = places.iter().map(|place| place.free).min().unwrap_or_default();
+        if free >= needed {
+            continue;
+        }
+        let each = places.iter().map(|place| match place.holds {
+            Holds::Backups => format!("{} for the backup in {}", Bytes(size(place)), place.path),
+            Holds::Trials => format!("{} for its trial restore in {}", Bytes(size(place)), place.path),
+        });
+        let each = each.collect::<Vec<_>>().join(", ");
+        findings.refuse(
+            "disk-here",
+            None,
+            Words {
+                seen: format!("{free} free on this machine, where quorate runs"),
+                must: format!("{needed} are free there: {each}, and {HEADROOM} to spare"),
+                fix: "free some space, or set `to` in the `backup` block to a folder with more; older backups go with \
+                      `quorate backup prune`"
+                    .to_owned(),
+            },
+            None,
+        );
+    }
+}
+
+/// Checks the hosts of members that are to be made.
+pub fn check_store(input: &Input<'_>, survey: &Survey<'_>, release_size: Bytes, findings: &mut Findings) {
+    let (mut hosts, mut claims) = (BTreeSet::new(), Vec::new());
+    for member in &survey.members {
+        store_writable(input, member, findings);
+        store(input, member, release_size, (&mut hosts, &mut claims));
+        first_start(member, &mut claims);
+    }
+    hold(claims, findings);
+}
+
+/// Checks the hosts of a restore: `beside` is what it takes beside each data directory.
+pub fn check_restore(
+    input: &Input<'_>,
+    survey: &Survey<'_>,
+    (release_size, beside): (Bytes, Bytes),
+    binaries: &BTreeMap<MemberName, BinaryChange>,
+    findings: &mut Findings,
+) {
+    let (mut hosts, mut claims) = (BTreeSet::new(), Vec::new());
+    for member in &survey.members {
+        store(input, member, release_size, (&mut hosts, &mut claims));
+        if binaries.contains_key(&member.view.name) {
+            beside_the_binary(member, release_size, &mut claims);
+        }
+        let Some(data) = member.facts().map(|facts| &facts.data_dir) else { continue };
+        claims.push(Claim {
+            member,
+            rule: "room-for-restore",
+            place: data.path.clone(),
+            purpose: "the backup, what is restored of it, and etcd's first log".to_owned(),
+            size: beside,
+            free: data.free,
+            device: data.device,
+        });
+    }
+    hold(claims, findings);
+}
+
+/// On some systems /usr is read-only.
+fn store_writable(input: &Input<'_>, member: &Surveyed<'_>, findings: &mut Findings) {
+    let Some(host) = member.host().filter(|host| host.store_read_only) else { return };
+    let store = input.cluster.runtime.store();
+    let fix = match &input.cluster.runtime {
+        Runtime::Process(_) => format!("make {store} writable for the account that quorate uses"),
+        Runtime::Systemd(_) if host.unprivileged => advice::BECOME_ROOT.to_owned(),
+        Runtime::Systemd(_) => format!(
+            "set `store_dir` in the runtime block (and `bin_dir`, for members that quorate creates) to a writable \
+             directory that allows running programs, such as {}",
+            if store.starts_with("/opt/") { "/var/lib/quorate" } else { "/opt/quorate" }
+        ),
+    };
+    let words = Words {
+        seen: format!("nothing can be written to {store}"),
+        must: "releases are staged, and old binaries kept, in a folder of their own on each host".to_owned(),
+        fix,
+    };
+    findings.refuse("store-writable", Some(member.view), words, None);
+}
+
+fn binary_replaceable(member: &Surveyed<'_>, findings: &mut Findings) {
+    let Some(binary) = member.facts().map(|facts| &facts.binary).filter(|binary| binary.read_only) else { return };
+    let may_lack_rights = member.host().is_some_and(|host| host.unprivileged);
+    let as_root = "let quorate work as root (`become = \"sudo\"` in the `connection` block); where that folder is read-only for root as well, ";
+    let words = Words {
+        seen: format!("nothing can be put beside {}", binary.path),
+        must: "the new binary takes the place of the old one, in its folder".to_owned(),
+        fix: format!(
+            "{}copy the binary to a folder that can be written, as /opt/bin, let the unit start it from there (a drop-in: ExecStart=, then \
+             ExecStart=/opt/bin/etcd …), and restart the members one by one",
+            if may_lack_rights { as_root } else { "" }
+        ),
+    };
+    findings.refuse("binary-replaceable", Some(member.view), words, None);
+}
+
+/// The release that is staged, and the old binary that is kept: once for all members that share a folder on a host.
+fn store<'a>(
+    input: &Input<'_>,
+    member: &'a Surveyed<'a>,
+    release_size: Bytes,
+    (hosts, claims): (&mut BTreeSet<&'a str>, &mut Vec<Claim<'a>>),
+) {
+    let Some((host, free)) = member.host().and_then(|host| Some((host, host.store_free?))) else { return };
+    if !hosts.insert(&member.view.host_label) {
+        return;
+    }
+    claims.push(Claim {
+        member,
+        rule: "disk-store",
+        place: input.cluster.runtime.store(),
+        purpose: "releases that are staged and kept".to_owned(),
+        size: Bytes(release_size.0.saturating_mul(2)),
+        free,
+        device: host.store_device,
+    });
+}
+
+fn beside_the_binary<'a>(member: &'a Surveyed<'a>, release_size: Bytes, claims: &mut Vec<Claim<'a>>) {
+    let Some((binary, free)) = member.facts().and_then(|facts| Some((&facts.binary, facts.binary.free?))) else {
+        return;
+    };
+    claims.push(Claim {
+        member,
+        rule: "disk-binary",
+        place: binary.path.clone(),
+        purpose: format!("the new binary beside {}", binary.path),
+        size: release_size,
+        free,
+        device: binary.device,
+    });
+}
+
+fn rollback_point<'a>(member: &'a Surveyed<'a>, claims: &mut Vec<Claim<'a>>) {
+    let Some(facts) = member.facts() else { return };
+    let data = &facts.data_dir;
+    let wal = data.outer_wal_dir().and_then(|wal| Some((wal, data.wal_size?, data.wal_room?)));
+    let size = wal.map_or_else(|| rollback_point_size(facts), |_| data.size);
+    // Each grows until its member is stopped.
+    let with_growth = |size: Bytes| Bytes(size.0.saturating_add(size.0 / 10));
+    if let Some((wal, size, room)) = wal {
+        claims.push(Claim {
+            member,
+            rule: "disk-rollback-point",
+            place: wal.clone(),
+            purpose: format!("a copy of {wal} ({size}, with some room)"),
+            size: with_growth(size),
+            free: room.free,
+            device: room.device,
+        });
+    }
+    // A data directory may be a file system of its own: the copy is not on that one.
+    let above = || data.path.rsplit_once('/').map_or("/", |(above, _)| above).to_owned();
+    let (place, room) = match data.beside {
+        Some(room) => (above(), room),
+        None => (data.path.clone(), Room { free: data.free, device: data.device }),
+    };
+    if data.beside.is_some() {
+        next_start(member, claims);
+    }
+    claims.push(Claim {
+        member,
+        rule: "disk-rollback-point",
+        place,
+        purpose: format!("a copy of {} ({size}, with some room)", facts.data_dir.path),
+        size: with_growth(size),
+        free: room.free,
+        device: room.device,
+    });
+}
+
+/// A new data directory, on a file system that was told of.
+fn first_start<'a>(member: &'a Surveyed<'a>, claims: &mut Vec<Claim<'a>>) {
+    let data = member.host().and_then(|host| host.data_without_member.as_ref());
+    let Some(data) = data.filter(|data| data.device.is_some()) else { return };
+    claims.push(Claim {
+        member,
+        rule: "disk-data",
+        place: data.path.clone(),
+        purpose: format!("etcd's first log in {}", data.path),
+        size: FIRST_LOG,
+        free: data.free,
+        device: data.device,
+    });
+}
+
+/// What is to spare anyway: etcd begins a log file of 64 MB when it is started.
+fn next_start<'a>(member: &'a Surveyed<'a>, claims: &mut Vec<Claim<'a>>) {
+    let Some(data) = member.facts().map(|facts| &facts.data_dir) else { return };
+    claims.push(Claim {
+        member,
+        rule: "disk-data",
+        place: data.path.clone(),
+        purpose: format!("the next start in {}", data.path),
+        size: Bytes(0),
+        free: data.free,
+        device: data.device,
+    });
+}
+
+/// Where `etcdctl backup` puts the v2 backup before it is pulled: the raft snapshot and the WAL once more.
+fn backup_scratch<'a>(input: &Input<'_>, survey: &'a Survey<'a>, claims: &mut Vec<Claim<'a>>) {
+    let Some(action) = backup::action(input.cluster, survey, input.knowledge, &input.cluster.version) else { return };
+    let member = survey.members.iter().find(|member| member.view.name == action.member && action.v2.is_some());
+    let Some((member, facts, host)) = member.and_then(|member| Some((member, member.facts()?, member.host()?))) else {
+        return;
+    };
+    let (Some(free), data) = (host.scratch_free, &facts.data_dir) else { return };
+    let all = rollback_point_size(facts);
+    claims.push(Claim {
+        member,
+        rule: "disk-backup",
+        place: "/var/tmp".to_owned(),
+        purpose: "the v2 backup until it is pulled".to_owned(),
+        size: Bytes(all.0.saturating_sub(data.db_size.unwrap_or_default().0)),
+        free,
+        device: host.scratch_device,
+    });
+}
+
+fn hold(claims: Vec<Claim<'_>>, findings: &mut Findings) {
+    let before = findings.refusals.len();
+    let mut shared: BTreeMap<FileSystem<'_>, Vec<&Claim<'_>>> = BTreeMap::new();
+    for (number, claim) in claims.iter().enumerate() {
+        let file_system = match claim.device {
+            Some(device) => FileSystem::Known { host: &claim.member.view.host_label, device },
+            None => FileSystem::OfPlace { number },
+        };
+        shared.entry(file_system).or_default().push(claim);
+    }
+    let mut tightest: Option<(Bytes, Bytes)> = None;
+    for claims in shared.values() {
+        let needed = needed(claims);
+        // Told at slightly different moments: the least counts.
+        let free = claims.iter().map(|claim| claim.free).min().unwrap_or_default();
+        if free < needed {
+            refuse(claims, free, needed, findings);
+        }
+        let spare = |(free, needed): (Bytes, Bytes)| free.0.saturating_sub(needed.0);
+        if tightest.is_none_or(|known| spare((free, needed)) < spare(known)) {
+            tightest = Some((free, needed));
+        }
+    }
+    if let Some((free, needed)) = tightest.filter(|_| findings.refusals.len() == before) {
+        findings
+            .pass("disk-room", format!("disks have room: where it is least, {needed} are needed and {free} are free"));
+    }
+}
+
+fn needed(claims: &[&Claim<'_>]) -> Bytes {
+    Bytes(claims.iter().fold(HEADROOM.0, |sum, claim| sum.saturating_add(claim.size.0)))
+}
+
+fn refuse(claims: &[&Claim<'_>], free: Bytes, needed: Bytes, findings: &mut Findings) {
+    let Some(first) = claims.first() else { return };
+    let rule = if claims.len() == 1 { first.rule } else { "disk-room" };
+    let mut places: Vec<&str> = claims.iter().map(|claim| claim.place.as_str()).collect();
+    places.sort_unstable();
+    places.dedup();
+    let each: Vec<String> = claims
+        .iter()
+        .map(|claim| match claims.iter().any(|other| other.member.view.name != claim.member.view.name) {
+            true => format!("{} for {} of {}", claim.size, claim.purpose, claim.member.view.name),
+            false => format!("{} for {}", claim.size, claim.purpose),
+        })
+        .collect();
+    let mut fix = "free some space on that file system".to_owned();
+    if claims.iter().any(|claim| claim.rule == "disk-rollback-point") {
+        fix.push_str(
+            "; `quorate clean` may have some to free; or set `rollback_points { enabled = false }` in the spec: then the way back after completion is the \
+             backup alone",
+        );
+    }
+    if claims.iter().any(|claim| claim.rule == "room-for-restore") {
+        fix.push_str("; older folders there that end in .quorate-… may be what takes it (`quorate clean`)");
+    }
+    findings.refuse(
+        rule,
+        Some(first.member.view),
+        Words {
+            seen: format!("{free} free on the file system of {}", places.join(", ")),
+            must: format!("{needed} are free there: {}, and {HEADROOM} to spare", each.join(", ")),
+            fix,
+        },
+        None,
+    );
+}

@@ -1,0 +1,194 @@
+//! Service: is the unit or the plain process of a member found, and can it be stopped and started as it is?
+
+use std::time::Duration;
+
+use crate::knowledge::Knowledge;
+use crate::observe::inventory::{EtcdProcess, HostFacts, MemberFacts, UnitFacts};
+use crate::observe::settings::SettingsKind;
+use crate::plan::checks::findings::{Findings, Words};
+use crate::plan::survey::{Standing, Surveyed};
+use crate::spec::model::{Cluster, Member, Systemd};
+use crate::units::Span;
+
+/// A member that answers is run by the process that its folder names.
+pub fn process(member: &Surveyed<'_>, findings: &mut Findings) {
+    if let Standing::Serving { facts, running: None, .. } = member.standing {
+        findings.refuse(
+            "member-in-folder",
+            Some(member.view),
+            Words {
+                seen: format!("{} answers, and no process of {} runs", member.view.name, facts.binary.path),
+                must: "the member is run from its folder: stopping that process stops the member".to_owned(),
+                fix: "check `dir` in the runtime block, and the member's client URL".to_owned(),
+            },
+            None,
+        );
+    }
+}
+
+pub fn unit(
+    cluster: &Cluster,
+    systemd: &Systemd,
+    member: &Surveyed<'_>,
+    knowledge: &Knowledge,
+    findings: &mut Findings,
+) {
+    let Some(host) = member.host() else {
+        return;
+    };
+    if !host.systemd {
+        findings.refuse(
+            "systemd-there",
+            Some(member.view),
+            Words {
+                seen: format!("systemd is not what runs {}", host.hostname),
+                must: "the runtime \"systemd\" needs systemd as the init system of the host".to_owned(),
+                fix: "declare the runtime that the host has".to_owned(),
+            },
+            None,
+        );
+        return;
+    }
+    let Some(unit) = &host.unit else {
+        return;
+    };
+    unit_state(&|| unit_as_declared(cluster, systemd, member), unit, member, findings);
+    stop_timeout(cluster, unit, member, knowledge, findings);
+    if !unit.takes_along.is_empty() {
+        let (go, are) = if unit.takes_along.len() == 1 { ("goes", "is") } else { ("go", "are") };
+        let others = unit.takes_along.join(", ");
+        let text = format!("{others} {go} down with {}, and {are} started again after it", unit.name);
+        findings.warn("unit-takes-along", Some(&member.view.name), text, None);
+    }
+    if let Some(line) = member.facts().and_then(touches_its_binary) {
+        let text = format!(
+            "{} on {} handles the binary as it starts, and may put the old one back: {line}",
+            unit.name, host.hostname
+        );
+        findings.warn("unit-leaves-binary", Some(&member.view.name), text, None);
+    }
+    if unit.file_state == "disabled" {
+        findings.warn(
+            "unit-enabled",
+            Some(&member.view.name),
+            format!(
+                "{} is not enabled on {}: after a reboot of the host the member stays down",
+                unit.name, host.hostname
+            ),
+            None,
+        );
+    }
+}
+
+/// The line of a unit that does something with the member's binary before each start.
+fn touches_its_binary(facts: &MemberFacts) -> Option<&str> {
+    let lines = facts.files.iter().filter(|file| file.kind == SettingsKind::Unit).flat_map(|file| file.text.lines());
+    let mut before = lines.map(str::trim).filter(|line| line.starts_with("ExecStartPre="));
+    before.find(|line| line.split_whitespace().any(|word| word.trim_matches(['"', '\'']) == facts.binary.path))
+}
+
+/// `declared`: where the spec names the unit.
+fn unit_state(declared: &dyn Fn() -> String, unit: &UnitFacts, member: &Surveyed<'_>, findings: &mut Findings) {
+    let mut refuse = |rule: &str, seen: String, must: &str, fix: String| {
+        findings.refuse(rule, Some(member.view), Words { seen, must: must.to_owned(), fix }, None);
+    };
+    match unit.load_state.as_str() {
+        "loaded" => {}
+        "masked" => refuse(
+            "unit-loaded",
+            format!("{} is masked", unit.name),
+            "the member's unit can be started",
+            format!("`systemctl unmask {}`, if that is meant", unit.name),
+        ),
+        state if !matches!(member.standing, Standing::Absent { .. }) => refuse(
+            "unit-loaded",
+            format!("{} is \"{state}\"", unit.name),
+            "the member's unit is there and can be read",
+            format!("check {}", declared()),
+        ),
+        _ => {}
+    }
+    if unit.need_daemon_reload {
+        refuse(
+            "unit-reloaded",
+            format!("{} was changed on disk and systemd has not read it again", unit.name),
+            "what systemd would start is what is on disk",
+            "see what changed, then `systemctl daemon-reload`, and plan again".to_owned(),
+        );
+    }
+    if let Standing::Serving { running, .. } = member.standing
+        && running.is_none_or(|process| process.unit.as_deref() != Some(unit.name.as_str()))
+    {
+        let seen = match running {
+            Some(process) => of_unit(process),
+            None => others(member.host()),
+        };
+        refuse(
+            "member-in-unit",
+            format!("{} answers, and {} does not run it: {seen}", member.view.name, unit.name),
+            "the member is run by the declared unit: stopping the unit stops the member",
+            match member.host().filter(|host| host.processes.iter().any(|process| process.in_container)) {
+                Some(_) => IN_A_CONTAINER.to_owned(),
+                None => format!("check {}, and the member's address", declared()),
+            },
+        );
+    }
+}
+
+/// What to do about a member that quorate cannot take over.
+pub const IN_A_CONTAINER: &str = "quorate upgrades members that systemd runs on the host itself; one in a container gets its version where the image \
+                                  is named (a unit or compose file, the manifest of a static pod)";
+
+/// Where the spec names the unit of a member, and what it says there.
+fn unit_as_declared(cluster: &Cluster, systemd: &Systemd, member: &Surveyed<'_>) -> String {
+    let has_own = |declared: &Member| declared.name == member.view.name && declared.unit.is_some();
+    if cluster.members.iter().any(has_own) {
+        format!("`unit` in its `member` block (it says \"{}\")", systemd.unit)
+    } else {
+        format!("`unit` in the runtime block (it says \"{}\"; a `member` block may have its own)", systemd.unit)
+    }
+}
+
+fn of_unit(process: &EtcdProcess) -> String {
+    format!("etcd with pid {} ({}) belongs to {}", process.pid, process.exe, process.owner())
+}
+
+fn others(host: Option<&HostFacts>) -> String {
+    let seen: Vec<String> = host.iter().flat_map(|host| &host.processes).map(of_unit).collect();
+    if seen.is_empty() { "no process on this host looks like etcd".to_owned() } else { seen.join("; ") }
+}
+
+/// systemd kills what has not stopped in time: no less than etcd may take by itself (`stop_bound` in the knowledge).
+fn stop_timeout(
+    cluster: &Cluster,
+    unit: &UnitFacts,
+    member: &Surveyed<'_>,
+    knowledge: &Knowledge,
+    findings: &mut Findings,
+) {
+    let rule = &knowledge.timing().stop;
+    let fair = Span::from(rule.deadline(election_timeout(member, knowledge)));
+    let Some(timeout) = unit.timeout_stop_us.map(|microseconds| Span::from_millis(microseconds / 1000)) else {
+        return;
+    };
+    if timeout < fair {
+        findings.warn(
+            "stop-timeout",
+            Some(&member.view.name),
+            format!(
+                "{} kills etcd {timeout} after it was asked to stop; handing over leadership may take longer. Set \
+                 TimeoutStopSec to {fair} or more (rollout.stop_timeout is {})",
+                unit.name, cluster.rollout.stop_timeout
+            ),
+            rule.fact.sources.first().map(ToString::to_string).as_deref(),
+        );
+    }
+}
+
+pub(crate) fn election_timeout(member: &Surveyed<'_>, knowledge: &Knowledge) -> Duration {
+    let version = member.etcd().map(|etcd| &etcd.server_version);
+    let version = version.or_else(|| member.facts()?.binary.version.as_ref());
+    let set = member.facts().and_then(|facts| facts.option("election-timeout")).map(|option| option.value.as_str());
+    let value = knowledge.flag("election-timeout").zip(version).and_then(|(flag, at)| flag.effective(set, at));
+    Duration::from_millis(value.and_then(|value| value.trim().parse().ok()).unwrap_or_default())
+}

@@ -1,0 +1,208 @@
+//! Members that are down are brought up before anything else.
+
+use std::collections::BTreeSet;
+
+use crate::observe::inventory::MemberFacts;
+use crate::observe::settings::SettingsChange;
+use crate::plan::Input;
+use crate::plan::checks::findings::{Findings, Words, whom};
+use crate::plan::layout;
+use crate::plan::model::{Action, BinaryChange, Gate, MemberAction, Operation, Role, Undo};
+use crate::plan::path::target::Way;
+use crate::plan::steps::settings;
+use crate::plan::steps::upgrade::{Ingredients, Numbered, all_well, served_gates, with_way_back};
+use crate::plan::summary::estimate;
+use crate::plan::survey::{Standing, Survey, Surveyed};
+use crate::spec::model::OnFailure;
+use crate::units::{MemberName, Sha256, Version};
+
+/// Before its version changes a cluster is whole, as every guide demands: why a member is down somebody has to know. A run that was cut
+/// off goes on, whoever went down by it or meanwhile.
+pub fn check(input: &Input<'_>, survey: &Survey<'_>, way: &Way, findings: &mut Findings) {
+    let versions: BTreeSet<&Version> = survey.members.iter().filter_map(version_of).chain([&way.from]).collect();
+    if input.cut_off || way.from == way.to || way.told_down_to.is_some() || versions.len() > 1 {
+        return;
+    }
+    for member in survey.stopped() {
+        let name = &member.view.name;
+        // Somebody has begun, perhaps on another machine: its run has put the release there before it stopped anybody.
+        if member.host().is_some_and(|host| host.staged.contains_key(&way.to)) {
+            continue;
+        }
+        // What else is wrong with it may be why, and says better what to do.
+        if findings.refusals.iter().any(|refusal| refusal.member.as_ref() == Some(name)) {
+            continue;
+        }
+        let ended = member.host().and_then(|host| host.ended.as_ref());
+        findings.refuse(
+            "members-healthy",
+            Some(member.view),
+            Words {
+                seen: ended.map_or_else(|| format!("{name} is down"), |ended| format!("{name} is down: {ended}")),
+                must: "all members are healthy before the version of a cluster changes".to_owned(),
+                fix: format!(
+                    "find out why, and start it: `quorate apply` does that as long as the spec declares {}, which the \
+                     cluster runs; then plan again",
+                    way.from
+                ),
+            },
+            None,
+        );
+    }
+}
+
+/// What a member runs, or would.
+fn version_of<'a>(member: &Surveyed<'a>) -> Option<&'a Version> {
+    member.etcd().map(|etcd| &etcd.server_version).or_else(|| stopped(member).map(|(_, version, _)| version))
+}
+
+/// Where those that serve hold no quorum, one member alone would wait for it in vain: all that are down are started at
+/// once, each on the binary that is in place.
+pub fn together(from: &Ingredients<'_>, steps: &mut Numbered) {
+    let down: Vec<_> = from.survey.stopped().filter_map(|member| Some((member.view, stopped(&member)?))).collect();
+    let members: Vec<MemberName> = down.iter().map(|(view, _)| view.name.clone()).collect();
+    if members.is_empty() {
+        return;
+    }
+    for member in from.survey.stopped() {
+        lay_settings_first(from, &member, steps);
+    }
+    let rollout = &from.cluster.rollout;
+    let each = down.iter().flat_map(|(view, (_, version, sha256))| served_gates(from, &view.name, version, *sha256));
+    let mut after: Vec<Gate> = each.collect();
+    after.extend(all_well(from));
+    if !rollout.soak.is_zero() {
+        after.push(Gate::Soak { span: rollout.soak });
+    }
+    let why = format!(
+        "{} down, and those that serve hold no quorum: nothing goes on before they are up, and none of them can be \
+         healthy alone",
+        whom(&members, "is", "are")
+    );
+    let estimate = estimate::member(&[Operation::Start { timeout: rollout.ready_timeout }], &after);
+    steps.push(Action::StartTogether { members }, why, (Vec::new(), after), Undo::StopAgain, estimate);
+}
+
+/// Who is started together with others gets the settings of its binary by a step of its own, before.
+fn lay_settings_first(from: &Ingredients<'_>, member: &Surveyed<'_>, steps: &mut Numbered) {
+    let Some((facts, version, sha256)) = stopped(member) else { return };
+    let Some(settings) = settings_for_start(from, member, version) else { return };
+    let old = kept_binary(from, member).filter(|_| *version == from.way.to);
+    let path = &facts.binary.path;
+    let action = MemberAction {
+        member: member.view.name.clone(),
+        role: Role::Down,
+        from: old.map_or_else(|| version.clone(), |(version, _)| version),
+        to: version.clone(),
+        binary: BinaryChange {
+            path: path.clone(),
+            old_sha256: None,
+            new_sha256: sha256,
+            staged: path.clone(),
+            kept: path.clone(),
+        },
+        operations: vec![Operation::RewriteSettings],
+        on_failure: OnFailure::Halt,
+        readd: None,
+        settings: Some(settings),
+    };
+    let why = format!("{} is down, and its options are not those of the {version} that is in place", action.member);
+    steps.push(Action::Member(action), why, (Vec::new(), Vec::new()), Undo::NothingToUndo, estimate::SHORT);
+}
+
+/// Members that an interrupted run, or somebody, left down are brought up before anything else, on the binary that is in
+/// place: no other step begins, and no backup is taken, before all members are healthy.
+pub fn one_by_one(from: &Ingredients<'_>, steps: &mut Numbered) {
+    let mut down = from.survey.members.iter().filter_map(|member| Some((member, stopped(member)?))).peekable();
+    while let Some((member, (facts, version, sha256))) = down.next() {
+        let name = member.view.name.clone();
+        let is_new = *version == from.way.to;
+        // Up again where etcd was told to go down: the storage of one that was down may be the newer one's still, which no
+        // older binary reads.
+        let may_go_back = is_new && (from.way.goes_down() || from.way.told_down_to.is_none());
+        let old = if may_go_back { kept_binary(from, member) } else { None };
+        let runs = old.as_ref().map_or(version, |(version, _)| version);
+        let change = settings_for_start(from, member, version);
+        let operations = start_on(change.as_ref(), from);
+        let settings = match &old {
+            Some((old, _)) => settings::with_written_before(member, old, change),
+            None => change.or_else(|| settings::written_alone(member, version, from.knowledge)),
+        };
+        let action = MemberAction {
+            member: name.clone(),
+            role: Role::Down,
+            from: runs.clone(),
+            to: version.clone(),
+            binary: BinaryChange {
+                path: facts.binary.path.clone(),
+                old_sha256: old.as_ref().map(|(_, sha256)| *sha256),
+                new_sha256: sha256,
+                staged: facts.binary.path.clone(),
+                kept: old.as_ref().map_or_else(
+                    || facts.binary.path.clone(),
+                    |(version, _)| layout::staged(&from.cluster.runtime, version, "etcd"),
+                ),
+            },
+            operations,
+            on_failure: from.cluster.rollout.on_failure,
+            readd: None,
+            settings,
+        };
+        let action = with_way_back(from, member, action);
+        let mut after = served_gates(from, &name, version, sha256);
+        // While others are still down, all cannot be healthy.
+        if down.peek().is_none() {
+            after.extend(all_well(from));
+            if !from.cluster.rollout.soak.is_zero() {
+                after.push(Gate::Soak { span: from.cluster.rollout.soak });
+            }
+        }
+        let why = if !facts.data_dir.has_member {
+            format!("{name} was made and has never served: it only has to be started")
+        } else if is_new {
+            format!("{name} is down, with {version} in place already: it only has to be started")
+        } else {
+            format!("{name} is down; the rung begins with all members healthy")
+        };
+        let undo = match (&old, &action.readd) {
+            (Some(_), Some(_)) => Undo::Readd,
+            (Some(_), None) => Undo::SwapBack,
+            (None, _) => Undo::StopAgain,
+        };
+        let estimate = estimate::member(&action.operations, &after);
+        steps.push(Action::Member(action), why, (Vec::new(), after), undo, estimate);
+    }
+}
+
+/// What a member that is down lacks for the binary that is in place: an interrupted run has swapped that and no more, or the
+/// binary that it had is back and its files are not.
+pub fn settings_for_start(from: &Ingredients<'_>, member: &Surveyed<'_>, version: &Version) -> Option<SettingsChange> {
+    if *version == from.way.to {
+        settings::change(from.cluster, from.way, member, from.knowledge)
+    } else {
+        settings::to_start(from.cluster, (member, from.survey), version, from.knowledge)
+    }
+}
+
+/// A start, after what it takes.
+pub fn start_on(settings: Option<&SettingsChange>, from: &Ingredients<'_>) -> Vec<Operation> {
+    let start = Operation::Start { timeout: from.cluster.rollout.ready_timeout };
+    settings.map(|_| Operation::RewriteSettings).into_iter().chain([start]).collect()
+}
+
+/// A member that waits to be started: no process, and a binary that says its version.
+pub fn stopped<'a>(member: &Surveyed<'a>) -> Option<(&'a MemberFacts, &'a Version, Sha256)> {
+    let Standing::Stopped { facts } = member.standing else {
+        return None;
+    };
+    Some((facts, facts.binary.version.as_ref()?, facts.binary.sha256?))
+}
+
+/// The binary that an interrupted run kept on the member's host: the newest one of the minor that the rung leads from.
+fn kept_binary(from: &Ingredients<'_>, member: &Surveyed<'_>) -> Option<(Version, Sha256)> {
+    let kept = member.host()?.staged.iter().rev();
+    let is_older = |version: &Version| from.way.goes_down() || *version < from.way.to;
+    let (version, sha256) =
+        kept.into_iter().find(|(version, _)| version.minor() == from.way.live_minor() && is_older(version))?;
+    Some((version.clone(), *sha256))
+}

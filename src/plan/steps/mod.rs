@@ -1,0 +1,13 @@
+//! Builds the steps of a plan.
+
+pub(crate) mod backup;
+pub(crate) mod bring_up;
+pub(crate) mod first_write;
+pub mod raft_snapshots;
+pub mod readd;
+pub(crate) mod repair;
+pub(crate) mod settings;
+pub(crate) mod settle;
+pub(crate) mod start;
+pub(crate) mod upgrade;
+pub(crate) mod v2_content;

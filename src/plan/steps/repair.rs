@@ -1,0 +1,235 @@
+//! Repairs members whose binary a package update or reinstall has replaced with an older one.
+//!
+//! The repair only puts the right file back. Everything else is planned by the ordinary planner, from an inventory in which the
+//! files are already repaired: a member that still runs needs no restart, and one that is down is started like any other.
+//!
+//! A file that no package owns is not repaired. Its origin is unknown, so `binary-on-disk` refuses instead of overwriting it.
+
+use std::collections::BTreeSet;
+
+use crate::knowledge::{Knowledge, Rung as KnownRung};
+use crate::observe::inventory::{Inventory, Seen};
+use crate::plan::checks::findings::{Findings, Words};
+use crate::plan::checks::packages;
+use crate::plan::model::{Action, BinaryRepair, Kind, Plan, Refusal, ReleasePin, Rung, Step, StepId, Undo};
+use crate::plan::path::releases;
+use crate::plan::replacing::{self, Notes};
+use crate::plan::steps::upgrade::{Numbered, release_size};
+use crate::plan::summary::estimate;
+use crate::plan::survey::{Standing, Survey, Surveyed};
+use crate::plan::{Input, basis, layout};
+use crate::spec::model::Cluster;
+use crate::units::{Minor, Sha256, Version};
+
+/// A member whose binary a package has replaced.
+struct Reverted<'a> {
+    member: Surveyed<'a>,
+    arch: &'a str,
+    path: &'a str,
+    package: &'a str,
+    found: &'a Version,
+    found_sha256: Sha256,
+    /// The version that belongs at `path`.
+    wanted: &'a Version,
+}
+
+/// The cluster version, if the binary of this member is too old to start in it. Only for a member that does not serve.
+pub(crate) fn too_old_for(member: &Surveyed<'_>, survey: &Survey<'_>, knowledge: &Knowledge) -> Option<Minor> {
+    let (Standing::Stopped { facts } | Standing::Silent { facts, .. }) = member.standing else { return None };
+    let (found, cluster) = (facts.binary.version.as_ref()?.minor(), cluster_version(survey)?);
+    let option = knowledge.rung(found, cluster).and_then(KnownRung::borne_by);
+    let is_downgrading = option.and_then(|option| facts.option(option)).is_some_and(|set| set.value != "false");
+    (found < cluster && !is_downgrading).then_some(cluster)
+}
+
+/// As the members report it or, when none serves, as their data records it.
+fn cluster_version(survey: &Survey<'_>) -> Option<Minor> {
+    if survey.anybody_serves() {
+        return survey.agreed(|etcd| etcd.cluster_version.as_ref().map(Version::minor))?;
+    }
+    let data = survey.members.iter().filter_map(Surveyed::facts).map(|facts| &facts.data_dir);
+    data.filter_map(|data| data.log_ends.max(data.log_begins)).max()
+}
+
+fn find<'a>(cluster: &'a Cluster, inventory: &'a Inventory, knowledge: &Knowledge) -> Vec<Reverted<'a>> {
+    let mut members = inventory.members.iter().filter_map(|view| view.host.known()?.member.as_ref());
+    // An unfinished rollback or restore swaps binaries on purpose.
+    if members.all(|facts| facts.binary.package.is_none()) || !matches!(replacing::notes(inventory), Notes::None) {
+        return Vec::new();
+    }
+    let survey = Survey::of(inventory);
+    survey.members.iter().filter_map(|member| reverted(cluster, *member, &survey, knowledge)).collect()
+}
+
+fn reverted<'a>(
+    cluster: &'a Cluster,
+    member: Surveyed<'a>,
+    survey: &Survey<'a>,
+    knowledge: &Knowledge,
+) -> Option<Reverted<'a>> {
+    let (host, binary) = (member.host()?, &member.facts()?.binary);
+    let (package, found, found_sha256) = (binary.package.as_ref()?, binary.version.as_ref()?, binary.sha256?);
+    let wanted = if let Some(etcd) = member.etcd() {
+        let is_reverted = member.runs_something_else_than_its_file() && *found <= etcd.server_version;
+        is_reverted.then_some(&etcd.server_version)?
+    } else {
+        let minor = too_old_for(&member, survey, knowledge)?;
+        // In a crash loop the old binary may be caught running. Any other silent process is a different problem.
+        let running = host.processes.iter().find(|process| process.is_declared_member);
+        if running.and_then(|process| process.exe_sha256).is_some_and(|digest| digest != found_sha256) {
+            return None;
+        }
+        let fits = |version: &&Version| version.minor() == minor;
+        let of_others = survey.serving_together().map(|(_, etcd)| &etcd.server_version).filter(fits).max();
+        of_others.or(Some(&cluster.version).filter(fits)).or_else(|| host.staged.keys().rfind(fits))?
+    };
+    // If an older version is declared, the old file may be intended.
+    (*wanted <= cluster.version).then_some(Reverted {
+        member,
+        arch: &host.arch,
+        path: &binary.path,
+        package: &package.name,
+        found,
+        found_sha256,
+        wanted,
+    })
+}
+
+/// The releases that the repairs need, by version and architecture.
+pub fn wanted_releases(cluster: &Cluster, inventory: &Inventory, knowledge: &Knowledge) -> BTreeSet<(Version, String)> {
+    find(cluster, inventory, knowledge).iter().map(|one| (one.wanted.clone(), one.arch.to_owned())).collect()
+}
+
+/// The plan that `rest` makes, with the repairs in front of it.
+pub fn before(
+    input: &Input<'_>,
+    rest: impl FnOnce(&Input<'_>) -> Result<Plan, Vec<Refusal>>,
+) -> Result<Plan, Vec<Refusal>> {
+    let reverted = find(input.cluster, input.inventory, input.knowledge);
+    let Some(first) = reverted.first() else { return rest(input) };
+    let mut findings = Findings::default();
+    let mut steps = Numbered::default();
+    let mut repaired = input.inventory.clone();
+    for one in &reverted {
+        let pin = input.releases.iter().find(|pin| pin.version == *one.wanted && pin.arch == one.arch);
+        let release = pin.and_then(|pin| Some((pin, pin.binaries.get("etcd")?.sha256)));
+        match release {
+            // Not the package's file: the release itself is in place, and waits for a restart.
+            Some((_, sha256)) if sha256 == one.found_sha256 => continue,
+            Some((pin, sha256)) => push_steps(input.cluster, one, pin, sha256, &mut steps),
+            None => refuse_missing_release(input, one, &mut findings),
+        }
+        // Until the release is fetched, any digest that matches the running process will do.
+        let sha256 = release.map(|(_, sha256)| sha256).or(one.member.running_sha256());
+        mark_repaired(&mut repaired, one, sha256.unwrap_or(one.found_sha256));
+    }
+    // An upgrade waits for the user to explain a stopped member. Here the cause is known.
+    let is_repaired = |member: Surveyed<'_>| reverted.iter().any(|one| one.member.view.name == member.view.name);
+    let cut_off = input.cut_off || Survey::of(&repaired).stopped().all(is_repaired);
+    let mut plan = match rest(&Input { inventory: &repaired, cut_off, ..*input }) {
+        Ok(plan) if findings.refusals.is_empty() => plan,
+        Ok(_) => return Err(findings.refusals),
+        Err(mut refusals) => {
+            refusals.extend(findings.refusals);
+            return Err(refusals);
+        }
+    };
+    if plan.warnings.iter().all(|warning| warning.rule != "binary-of-package") {
+        packages::warn_package_owned(reverted.iter().map(|one| &one.member), &mut findings);
+        plan.warnings.extend(findings.warnings);
+    }
+    prepend(&mut plan, steps.list, first.wanted.minor());
+    plan.basis = basis::of(input.inventory);
+    plan.releases = input.releases.to_vec();
+    Ok(plan)
+}
+
+fn push_steps(cluster: &Cluster, one: &Reverted<'_>, pin: &ReleasePin, sha256: Sha256, steps: &mut Numbered) {
+    let Reverted { package, found, wanted, .. } = one;
+    let name = &one.member.view.name;
+    let no_gates = || (Vec::new(), Vec::new());
+    let stage = Action::Stage {
+        version: (*wanted).clone(),
+        members: vec![name.clone()],
+        folder: cluster.runtime.store(),
+        programs: vec!["etcd".to_owned()],
+    };
+    let is_staged = one.member.host().is_some_and(|host| host.staged.get(wanted) == Some(&sha256));
+    let duration = if is_staged { estimate::SHORT } else { estimate::transfer(release_size(pin)) };
+    steps.push(
+        stage,
+        "the repair needs a verified binary on the host".to_owned(),
+        no_gates(),
+        Undo::NothingToUndo,
+        duration,
+    );
+    let is_down = one.member.etcd().is_none();
+    let why = if is_down {
+        format!("the package {package} installed {found}, which cannot start in a {} cluster", wanted.minor())
+    } else {
+        format!(
+            "the package {package} installed {found}; {name} still runs {wanted}, and would lose it at its next start"
+        )
+    };
+    let repair = BinaryRepair {
+        member: name.clone(),
+        path: one.path.to_owned(),
+        from: (*found).clone(),
+        to: (*wanted).clone(),
+        old_sha256: one.found_sha256,
+        new_sha256: sha256,
+        staged: layout::staged(&cluster.runtime, wanted, "etcd"),
+        is_down,
+    };
+    steps.push(Action::RepairBinary(repair), why, no_gates(), Undo::NothingToUndo, estimate::SHORT);
+}
+
+fn refuse_missing_release(input: &Input<'_>, one: &Reverted<'_>, findings: &mut Findings) {
+    let words = Words {
+        seen: releases::why_missing(input, one.wanted, one.arch),
+        must: format!(
+            "etcd {} for linux-{} is available, to replace the binary of the package {}",
+            one.wanted, one.arch, one.package
+        ),
+        fix: releases::where_to_put_it(input).to_owned(),
+    };
+    findings.refuse("release-available", None, words, None);
+}
+
+/// Changes the inventory to what it will be after the repair.
+fn mark_repaired(inventory: &mut Inventory, one: &Reverted<'_>, sha256: Sha256) {
+    let Some(view) = inventory.members.iter_mut().find(|view| view.name == one.member.view.name) else { return };
+    let Seen::Known(host) = &mut view.host else { return };
+    if one.member.etcd().is_none() {
+        host.processes.retain(|process| !process.is_declared_member);
+    }
+    host.staged.insert(one.wanted.clone(), sha256);
+    if let Some(facts) = &mut host.member {
+        facts.binary.version = Some(one.wanted.clone());
+        facts.binary.sha256 = Some(sha256);
+    }
+}
+
+fn prepend(plan: &mut Plan, steps: Vec<Step>, minor: Minor) {
+    if plan.rungs.is_empty() {
+        let clients = vec!["nothing: no member is stopped".to_owned()];
+        plan.rungs.push(Rung {
+            from: Some(minor),
+            to: minor,
+            steps: Vec::new(),
+            no_return: None,
+            clients,
+            advisories: Vec::new(),
+        });
+    }
+    if plan.kind == Kind::NothingToDo {
+        plan.kind = Kind::Upgrade;
+    }
+    if let Some(rung) = plan.rungs.first_mut() {
+        rung.steps.splice(..0, steps);
+    }
+    for (step, id) in plan.rungs.iter_mut().flat_map(|rung| &mut rung.steps).zip(1..) {
+        step.id = StepId(id);
+    }
+    plan.summary.estimate = estimate::total(plan.steps());
+}

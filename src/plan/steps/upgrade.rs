@@ -1,0 +1,520 @@
+//! Upgrade: the steps of one rung, in order.
+
+use std::collections::BTreeMap;
+
+use crate::knowledge::{Feature, Features, Knowledge};
+use crate::observe::inventory::{ListedMembers, MemberFacts};
+use crate::observe::settings::SettingsChange;
+use crate::plan::checks::hosts::rollback_point_size;
+use crate::plan::create;
+use crate::plan::layout;
+use crate::plan::model::{
+    Action, BinaryChange, DowngradeOrder, Gate, HandOver, MemberAction, Moment, Operation, ReleasePin, Role, Step,
+    StepId, Undo, V2KeysInSnapshot,
+};
+use crate::plan::path::descent;
+use crate::plan::path::target::{self, Way};
+use crate::plan::steps::backup;
+use crate::plan::steps::bring_up;
+use crate::plan::steps::readd;
+use crate::plan::steps::settings;
+use crate::plan::steps::settle;
+use crate::plan::steps::{first_write, raft_snapshots, v2_content};
+use crate::plan::summary::clients;
+use crate::plan::summary::estimate;
+use crate::plan::survey::{Standing, Survey, Surveyed};
+use crate::spec::model::{Cluster, Toggle};
+use crate::units::{Bytes, MemberName, RaftIndex, Sha256, Span, Version};
+
+/// How near to the leader's raft index a restarted member must be before the next one is stopped. Smaller than the
+/// distance at which etcd would send a snapshot instead of entries, and more than a busy cluster moves between two looks.
+pub const CAUGHT_UP_ENTRIES: RaftIndex = RaftIndex(500);
+
+/// Milliseconds that a look of the leader at a downgrade may take beyond its interval.
+const MARGIN_OF_A_LOOK: u64 = 1_000;
+
+/// Everything that the steps are made from.
+pub struct Ingredients<'a> {
+    pub cluster: &'a Cluster,
+    pub survey: &'a Survey<'a>,
+    pub knowledge: &'a Knowledge,
+    pub way: &'a Way,
+    /// The target's release, by architecture.
+    pub releases: &'a BTreeMap<String, &'a ReleasePin>,
+    /// Whether members that are changed leave a rollback point.
+    pub leaves_points: Toggle,
+}
+
+/// The steps of the rung.
+pub fn steps(from: &Ingredients<'_>) -> Vec<Step> {
+    let mut steps = Numbered::default();
+    let to_change = order(from);
+    let features = from.knowledge.features(&from.way.from);
+    if from.survey.has_quorum() {
+        bring_up::one_by_one(from, &mut steps);
+    } else {
+        bring_up::together(from, &mut steps);
+    }
+    if !to_change.is_empty() {
+        let members: Vec<_> = to_change.iter().map(|member| member.view.name.clone()).collect();
+        stage(from, &members, &mut steps);
+        preflight(from, &members, &mut steps);
+        prepare(from, &to_change, &mut steps);
+        first_write(from, &mut steps);
+        take_raft_snapshots(from, &to_change, &mut steps);
+        if from.cluster.rollout.compare_hashes == Toggle::On && features.has(Feature::HashKv) {
+            compare(Moment::BeforeFirstStop, from, &mut steps);
+        }
+        backup(from, &mut steps);
+        if let Some(deletion) = v2_content::deletion(from) {
+            let why = "the spec gives them up (v2_content = \"delete\"); the backup before this holds them".to_owned();
+            steps.push(deletion, why, (all_well(from), all_well(from)), Undo::RestoreBackup, estimate::SHORT);
+        }
+    }
+    tell_etcd(from, &mut steps);
+    for (place, member) in to_change.iter().enumerate() {
+        member_step(from, member, place == 0, &mut steps);
+    }
+    finish(from, &mut steps);
+    if from.cluster.rollout.compare_hashes == Toggle::On && from.knowledge.features(&from.way.to).has(Feature::HashKv) {
+        compare(Moment::AtTheEnd, from, &mut steps);
+    }
+    steps.list
+}
+
+/// Steps, numbered as they come.
+#[derive(Default)]
+pub struct Numbered {
+    pub list: Vec<Step>,
+}
+
+impl Numbered {
+    pub fn push(&mut self, action: Action, why: String, gates: (Vec<Gate>, Vec<Gate>), undo: Undo, estimate: Span) {
+        let id = StepId(u32::try_from(self.list.len()).unwrap_or(u32::MAX).saturating_add(1));
+        let (before, after) = gates;
+        self.list.push(Step { id, action, why, before, after, undo, estimate });
+    }
+}
+
+/// Members whose binary is to be changed: those that are down first, then followers in the order of the spec, the leader
+/// last.
+fn order<'a>(from: &Ingredients<'a>) -> Vec<Surveyed<'a>> {
+    let leader = from.survey.leader();
+    let mut members: Vec<_> =
+        from.survey.members.iter().copied().filter(|member| is_to_change(member, from.way)).collect();
+    members.sort_by_key(|member| match role(member, leader) {
+        Role::Down => 0,
+        Role::Follower => 1,
+        Role::Leader => 2,
+    });
+    members
+}
+
+/// As it stands when the plan is made.
+fn role(member: &Surveyed<'_>, leader: Option<&MemberName>) -> Role {
+    match member.standing {
+        Standing::Serving { .. } if leader == Some(&member.view.name) => Role::Leader,
+        Standing::Serving { .. } => Role::Follower,
+        _ => Role::Down,
+    }
+}
+
+/// Whether the plan puts a binary in place of the member's: not where it only has to be started.
+pub fn is_to_change(member: &Surveyed<'_>, way: &Way) -> bool {
+    let only_to_start = bring_up::stopped(member).is_some_and(|(_, version, _)| *version == way.to);
+    way.left.contains(&member.view.name) && !only_to_start
+}
+
+/// Whether a member runs the target already, from its own file: it is restarted for other options, and its binary stays.
+fn keeps_its_binary(member: &Surveyed<'_>, way: &Way) -> bool {
+    target::runs(member, &way.to)
+}
+
+fn stage(from: &Ingredients<'_>, members: &[MemberName], steps: &mut Numbered) {
+    let size = from.releases.values().map(|pin| release_size(pin)).max().unwrap_or_default();
+    let staged = members.iter().all(|name| {
+        let host = from.survey.member(name).and_then(Surveyed::host);
+        host.is_some_and(|host| {
+            let wanted = from.releases.get(&host.arch).and_then(|pin| pin.binaries.get("etcd"));
+            wanted.is_some() && host.staged.get(&from.way.to) == wanted.map(|binary| &binary.sha256)
+        })
+    });
+    let restarts = members.iter().filter_map(|name| from.survey.member(name));
+    let why = if restarts.into_iter().all(|member| keeps_its_binary(member, from.way)) {
+        "no binary is changed: its parser reads the options that members get"
+    } else if staged {
+        "the release is on all hosts already; its digests are checked again"
+    } else {
+        "the new binaries are on all hosts, checked, before anything is stopped"
+    };
+    let for_backup = backup::action(from.cluster, from.survey, from.knowledge, backup::tools(from.cluster, from.way))
+        .and_then(|action| backup::host_program(&action));
+    // People work on the hosts of members that quorate made: they have the tools of what runs there.
+    let tools = if from.cluster.runtime.is_managed() {
+        create::programs(from.releases.values().copied())
+    } else {
+        std::iter::once("etcd".to_owned()).chain(for_backup).collect()
+    };
+    steps.push(
+        Action::Stage {
+            version: from.way.to.clone(),
+            members: members.to_vec(),
+            folder: from.cluster.runtime.store(),
+            programs: tools,
+        },
+        why.to_owned(),
+        (Vec::new(), Vec::new()),
+        Undo::NothingToUndo,
+        if staged { Span::from_secs(1) } else { estimate::transfer(size) },
+    );
+}
+
+/// What a release takes on a host's disk.
+pub fn release_size(pin: &ReleasePin) -> Bytes {
+    Bytes(pin.binaries.values().fold(0, |sum, binary| sum.saturating_add(binary.size.0)))
+}
+
+fn preflight(from: &Ingredients<'_>, members: &[MemberName], steps: &mut Numbered) {
+    steps.push(
+        Action::Preflight { version: from.way.to.clone(), members: members.to_vec() },
+        "a binary that does not accept a member's arguments is found while all members run".to_owned(),
+        (Vec::new(), Vec::new()),
+        Undo::NothingToUndo,
+        Span::from_secs(1),
+    );
+}
+
+fn prepare(from: &Ingredients<'_>, to_change: &[Surveyed<'_>], steps: &mut Numbered) {
+    let new = |member: &Surveyed<'_>| {
+        let pin = member.host().and_then(|host| from.releases.get(&host.arch))?;
+        Some(pin.binaries.get("etcd")?.sha256)
+    };
+    let swapped = |member: &&Surveyed<'_>| {
+        let binary = member.running_sha256().or(member.facts().and_then(|facts| facts.binary.sha256));
+        binary != new(member) && !keeps_its_binary(member, from.way)
+    };
+    let members: Vec<_> = to_change.iter().filter(swapped).map(|member| member.view.name.clone()).collect();
+    if members.is_empty() {
+        return;
+    }
+    steps.push(
+        Action::Prepare { members },
+        "the way back is there before a step is taken; and while a member is down, its swap is one rename".to_owned(),
+        (Vec::new(), Vec::new()),
+        Undo::NothingToUndo,
+        Span::from_secs(1),
+    );
+}
+
+/// After all that may still be refused, and before the backup, which then holds a database that was written.
+fn first_write(from: &Ingredients<'_>, steps: &mut Numbered) {
+    let Some(needed) = first_write::needed(from.knowledge, from.way, from.survey) else { return };
+    let why = format!("nothing was ever written through the v3 API: {} would not bear that", from.way.to);
+    steps.push(
+        Action::FirstWrite(needed),
+        why,
+        (all_well(from), all_well(from)),
+        Undo::NothingToUndo,
+        Span::from_secs(1),
+    );
+}
+
+/// After all that may still be refused, and before the backup: it takes its time.
+fn take_raft_snapshots(from: &Ingredients<'_>, to_change: &[Surveyed<'_>], steps: &mut Numbered) {
+    let Some(needed) = raft_snapshots::needed(from.knowledge, from.way, from.survey, to_change) else {
+        return;
+    };
+    let (estimate, to) = (raft_snapshots::estimate(&needed), &from.way.to);
+    let why = match needed.v2_keys {
+        V2KeysInSnapshot::Refused => format!("{to} exits at startup if the WAL holds v2 entries that it cannot replay"),
+        V2KeysInSnapshot::Kept => format!(
+            "the logs of these members go back further than {to} can follow: it would come up, and serve no v3 API"
+        ),
+    };
+    steps.push(Action::TakeRaftSnapshots(needed), why, (all_well(from), all_well(from)), Undo::NothingToUndo, estimate);
+}
+
+fn compare(moment: Moment, from: &Ingredients<'_>, steps: &mut Numbered) {
+    let why = match moment {
+        Moment::BeforeFirstStop => "members that differ already are found before one is stopped",
+        Moment::AtTheEnd => "all members hold the same data",
+    };
+    let size = from.survey.serving().filter_map(|(_, etcd)| etcd.db_size).max().unwrap_or_default();
+    steps.push(
+        Action::CompareData { moment },
+        why.to_owned(),
+        (all_well(from), Vec::new()),
+        Undo::NothingToUndo,
+        estimate::read(size),
+    );
+}
+
+fn backup(from: &Ingredients<'_>, steps: &mut Numbered) {
+    let Some(action) = backup::action(from.cluster, from.survey, from.knowledge, backup::tools(from.cluster, from.way))
+    else {
+        return;
+    };
+    let estimate = backup::estimate(&action, from.survey);
+    steps.push(
+        Action::Backup(action),
+        "nothing that was acknowledged is lost, whatever comes: the backup is verified before the first stop"
+            .to_owned(),
+        (all_well(from), Vec::new()),
+        Undo::NothingToUndo,
+        estimate,
+    );
+}
+
+/// Down: to go down, before the first member gets the older binary. Up again: not to, before the cluster version can follow.
+fn tell_etcd(from: &Ingredients<'_>, steps: &mut Numbered) {
+    let way = from.way;
+    let within = from.cluster.rollout.version_timeout;
+    if way.goes_down() && way.cluster_version_behind && borne_by(from).is_none() {
+        let to = way.to.minor();
+        let why = format!(
+            "the cluster version comes down first, while all members run {}: else a {to} binary would end at its start",
+            way.live_minor()
+        );
+        let mut after = all_well(from);
+        after.extend(ready_to_go_down(from));
+        let action =
+            Action::EnableDowngrade(DowngradeOrder { to, fact: descent::fact_of_way_down(from.knowledge, to), within });
+        steps.push(action, why, (all_well(from), after), Undo::CancelDowngrade, estimate::VERSION_MOVES);
+    } else if let Some(to) = way.told_down_to.filter(|_| way.cancels()) {
+        let why = format!(
+            "etcd was told to go down to {to}: as long as that holds, the cluster version stays there, whatever members run"
+        );
+        let action =
+            Action::CancelDowngrade(DowngradeOrder { to, fact: descent::fact_of_way_down(from.knowledge, to), within });
+        // It may have come down before it was cancelled: nobody is taken two minors above it.
+        let mut after = all_well(from);
+        after.push(Gate::ClusterVersion { minor: way.live_minor(), within });
+        steps.push(action, why, (all_well(from), after), Undo::EnableDowngrade, estimate::SHORT);
+    }
+}
+
+/// What lets an older binary start: of the cluster as a whole, and of the storage of each member that is above it.
+fn ready_to_go_down(from: &Ingredients<'_>) -> [Gate; 2] {
+    let (minor, within) = (from.way.to.minor(), from.cluster.rollout.version_timeout);
+    [Gate::ClusterVersion { minor, within }, Gate::StorageReadable { minor, within }]
+}
+
+/// The option by which the older binaries of a way down bear the cluster version, where it does not come down before them.
+fn borne_by<'a>(from: &Ingredients<'a>) -> Option<&'a str> {
+    from.way.rung(from.knowledge).filter(|_| from.way.goes_down())?.borne_by()
+}
+
+fn member_step(from: &Ingredients<'_>, member: &Surveyed<'_>, is_first: bool, steps: &mut Numbered) {
+    let leader = from.survey.leader();
+    let (Some(facts), Some(host)) = (member.facts(), member.host()) else {
+        return;
+    };
+    let Some(new) = from.releases.get(&host.arch).and_then(|pin| pin.binaries.get("etcd")) else {
+        return;
+    };
+    // Whoever built it: a restart for other options brings no other binary.
+    let own = member.running_sha256().or(facts.binary.sha256).filter(|_| keeps_its_binary(member, from.way));
+    let new_sha256 = own.unwrap_or(new.sha256);
+    let name = member.view.name.clone();
+    // Who is down was brought up by a step of its own, before this one.
+    let role = match role(member, leader) {
+        Role::Down => Role::Follower,
+        role => role,
+    };
+    let runs = running_version(member, from);
+    let to = &from.way.to;
+    let rollout = &from.cluster.rollout;
+    let binary = BinaryChange {
+        path: facts.binary.path.clone(),
+        old_sha256: member.running_sha256().or(facts.binary.sha256).filter(|old| *old != new_sha256),
+        new_sha256,
+        staged: layout::staged(&from.cluster.runtime, to, "etcd"),
+        kept: layout::staged(&from.cluster.runtime, &runs, "etcd"),
+    };
+    let mut settings = settings::change(from.cluster, from.way, member, from.knowledge);
+    if let Some((_, version, _)) = bring_up::stopped(member)
+        && let Some(first) = bring_up::settings_for_start(from, member, version)
+    {
+        settings = settings::following(facts, &first, settings);
+    }
+    let operations = operations(from, facts, &runs, new_sha256, settings.as_ref());
+    let mut before = all_well(from);
+    before.push(Gate::QuorumWithout { member: name.clone(), within: rollout.gate_timeout });
+    let mut after = served_gates(from, &name, to, new_sha256);
+    after.extend(all_well(from));
+    if borne_by(from).is_some() {
+        // The leader's word that an earlier downgrade is over is one that the older version panics on.
+        let may_come = is_first && from.way.cluster_version_behind;
+        before.extend(until_etcd_ends_it(from, &from.way.from).filter(|_| may_come).map(|span| Gate::Soak { span }));
+        after.push(Gate::ClusterVersion { minor: to.minor(), within: rollout.version_timeout });
+    } else if from.way.goes_down() {
+        before.extend(ready_to_go_down(from));
+    }
+    if let Some(settle) = settle::gate(from, member) {
+        after.push(settle);
+    }
+    if !rollout.soak.is_zero() {
+        after.push(Gate::Soak { span: rollout.soak });
+    }
+    let mut why = match role {
+        Role::Leader => "the leader goes last: one change of leadership, not several".to_owned(),
+        Role::Follower | Role::Down => "a follower: stopping it costs no election".to_owned(),
+    };
+    if let (Some(running), Some(file)) = (member.running_sha256(), facts.binary.sha256)
+        && running != file
+    {
+        let is = facts.binary.version.as_ref().map_or_else(|| "another binary".to_owned(), ToString::to_string);
+        why.push_str(&format!(
+            "; somebody has replaced its binary while it ran: {} is {is} by now, the process still runs {runs}",
+            binary.path
+        ));
+    }
+    let drain = clients::drain_time(from.survey, from.knowledge, &runs);
+    let estimate = estimate::member_with_drain(&operations, &after, drain);
+    let action = MemberAction {
+        member: name,
+        role,
+        from: runs,
+        to: to.clone(),
+        binary,
+        operations,
+        on_failure: rollout.on_failure,
+        readd: None,
+        settings,
+    };
+    let action = with_way_back(from, member, action);
+    let undo = if action.readd.is_some() { Undo::Readd } else { Undo::SwapBack };
+    steps.push(Action::Member(action), why, (before, after), undo, estimate);
+}
+
+/// Where a swap of the binary is no way back, the step says which is.
+pub fn with_way_back(from: &Ingredients<'_>, member: &Surveyed<'_>, action: MemberAction) -> MemberAction {
+    let by_readding = readd::is_way_back(from.knowledge, action.from.minor(), action.to.minor());
+    let back = || readd::Back {
+        from: &action.to,
+        to: &action.from,
+        binary: readd::reversed(&action.binary),
+        settings: action.settings.as_ref().map(SettingsChange::reversed),
+    };
+    let readd = if by_readding { readd::note(from.survey, member, back()) } else { None };
+    MemberAction { readd, ..action }
+}
+
+/// What a member runs, or, if it is down, what its file is.
+fn running_version(member: &Surveyed<'_>, from: &Ingredients<'_>) -> Version {
+    member
+        .etcd()
+        .map(|etcd| etcd.server_version.clone())
+        .or_else(|| member.facts().and_then(|facts| facts.binary.version.clone()))
+        .unwrap_or_else(|| from.way.from.clone())
+}
+
+fn operations(
+    from: &Ingredients<'_>,
+    facts: &MemberFacts,
+    runs: &Version,
+    new: Sha256,
+    settings: Option<&SettingsChange>,
+) -> Vec<Operation> {
+    let rollout = &from.cluster.rollout;
+    let start = Operation::Start { timeout: rollout.ready_timeout };
+    let file_is_new = facts.binary.sha256 == Some(new);
+    let mut operations = Vec::new();
+    operations.push(Operation::HandOver { how: hand_over(&from.knowledge.features(runs)) });
+    operations.push(Operation::Stop { timeout: rollout.stop_timeout });
+    if from.leaves_points == Toggle::On {
+        operations.push(Operation::CopyDataDir {
+            from: facts.data_dir.path.clone(),
+            wal_dir: facts.data_dir.wal_dir.clone(),
+            size: rollback_point_size(facts),
+        });
+    }
+    let swap = (!file_is_new).then_some(Operation::SwapBinary);
+    let rewrite = settings.map(|_| Operation::RewriteSettings);
+    // What is cut off between the two is seen by an option that the binary in place does not know; an option that it lacks is not.
+    let (first, then) = if borne_by(from).is_some() { (rewrite, swap) } else { (swap, rewrite) };
+    operations.extend(first.into_iter().chain(then));
+    operations.push(start);
+    operations
+}
+
+/// What a version can do about leadership before it is stopped.
+pub fn hand_over(features: &Features) -> HandOver {
+    if features.has(Feature::MoveLeader) {
+        HandOver::MoveLeader
+    } else if features.has(Feature::HandsOverAtStop) {
+        HandOver::AtStop
+    } else {
+        HandOver::None
+    }
+}
+
+/// The gates that hold of the cluster as a whole between two steps.
+pub fn all_well(from: &Ingredients<'_>) -> Vec<Gate> {
+    let within = from.cluster.rollout.gate_timeout;
+    let members = member_list(from);
+    vec![Gate::AllHealthy { within }, Gate::OneLeader { within }, Gate::MemberList { members, within }]
+}
+
+fn member_list(from: &Ingredients<'_>) -> ListedMembers {
+    from.survey.serving().next().map(|(_, etcd)| etcd.members.clone()).unwrap_or_default()
+}
+
+/// That one member serves what it should, and has caught up.
+pub fn served_gates(from: &Ingredients<'_>, name: &MemberName, version: &Version, sha256: Sha256) -> Vec<Gate> {
+    let rollout = &from.cluster.rollout;
+    vec![
+        Gate::RunsVersion { member: name.clone(), version: version.clone(), sha256, within: rollout.ready_timeout },
+        Gate::CaughtUp { member: name.clone(), entries: CAUGHT_UP_ENTRIES, within: rollout.catch_up_timeout },
+    ]
+}
+
+fn finish(from: &Ingredients<'_>, steps: &mut Numbered) {
+    let mut after = all_well(from);
+    after.push(Gate::ClusterVersion { minor: from.way.to.minor(), within: from.cluster.rollout.version_timeout });
+    after.extend(until_etcd_ends_it(from, &from.way.to).map(|span| Gate::Soak { span }));
+    let why = if from.way.goes_down() {
+        "every member runs the lower version: that, and not that etcd says so, is what completes the way down"
+    } else if from.way.cluster_version_behind || from.way.cancels() {
+        "the upgrade counts when the cluster version has moved on every member: until then the cluster speaks the \
+         older version"
+    } else {
+        "all members serve, and the list of members is as it was"
+    };
+    steps.push(
+        Action::Finish { version: from.way.to.clone(), minor: from.way.to.minor() },
+        why.to_owned(),
+        (Vec::new(), after),
+        Undo::NothingToUndo,
+        if from.way.cluster_version_behind && !from.way.goes_down() {
+            estimate::VERSION_MOVES
+        } else {
+            Span::default()
+        },
+    );
+}
+
+/// On the way down: until the leader, which runs this release, has looked once more, and ended the downgrade. 3.5 does not tell
+/// whether it has; who went up again before would find the cluster version held down.
+fn until_etcd_ends_it(from: &Ingredients<'_>, release: &Version) -> Option<Span> {
+    const OPTIONS: [&str; 2] = ["downgrade-check-time", "experimental-downgrade-check-time"];
+    if !from.way.goes_down() {
+        return None;
+    }
+    let by_default = OPTIONS.iter().filter_map(|option| from.knowledge.flag(option)?.default(release));
+    let set =
+        from.survey.members.iter().filter_map(Surveyed::facts).flat_map(|facts| {
+            OPTIONS.iter().filter_map(|option| facts.option(option)).map(|option| option.value.as_str())
+        });
+    let longest = by_default.chain(set).filter_map(|text| text.parse::<Span>().ok()).max()?;
+    let millis = u64::try_from(longest.duration().as_millis()).unwrap_or(u64::MAX);
+    Some(Span::from_millis(millis.saturating_add(MARGIN_OF_A_LOOK)))
+}
+
+/// The end at another version than the way's, and what else holds then.
+pub fn finish_at(from: &Ingredients<'_>, version: &Version, (why, well): (&str, Vec<Gate>), steps: &mut Numbered) {
+    let mut after = well;
+    after.push(Gate::ClusterVersion { minor: version.minor(), within: from.cluster.rollout.version_timeout });
+    let action = Action::Finish { version: version.clone(), minor: version.minor() };
+    steps.push(action, why.to_owned(), (Vec::new(), after), Undo::NothingToUndo, Span::default());
+}

@@ -1,0 +1,78 @@
+//! How clients and a rolling restart affect each other: open watches delay each stop, and stops interrupt requests.
+
+use crate::knowledge::{Feature, Knowledge};
+use crate::plan::Input;
+use crate::plan::checks::service::election_timeout;
+use crate::plan::model::{Action, Operation, Step};
+use crate::plan::survey::Survey;
+use crate::units::{Span, Version};
+
+/// The time to elect a leader when the old one cannot transfer leadership: 1 to 2 s.
+const MAX_ELECTION: Span = Span::from_secs(2);
+
+/// etcd's request timeout, for the member that has the longest.
+fn request_timeout(survey: &Survey<'_>, knowledge: &Knowledge) -> Span {
+    let election = survey.members.iter().map(|member| election_timeout(member, knowledge)).max();
+    knowledge.timing().stop.request_timeout(election.unwrap_or_default()).into()
+}
+
+/// Watch streams on all members. Clients move when a member stops, so a stream on any member can delay every stop.
+fn watch_streams(survey: &Survey<'_>) -> u64 {
+    survey.serving().filter_map(|(_, etcd)| etcd.watch_streams).fold(0, u64::saturating_add)
+}
+
+/// How long a member that runs `version` waits for open watches before it stops.
+pub(crate) fn drain_time(survey: &Survey<'_>, knowledge: &Knowledge, version: &Version) -> Span {
+    let waits = knowledge.timing().stop.drains_streams(version) && watch_streams(survey) > 0;
+    if waits { request_timeout(survey, knowledge) } else { Span::default() }
+}
+
+/// What clients notice when members that run `from` are stopped one by one.
+pub(crate) fn notes(input: &Input<'_>, from: &Version, steps: &[Step]) -> Vec<String> {
+    let stops = |step: &Step| match &step.action {
+        Action::Member(action) => action.operations.iter().any(|operation| matches!(operation, Operation::Stop { .. })),
+        _ => false,
+    };
+    if !steps.iter().any(stops) {
+        return vec!["nothing: no member is stopped".to_owned()];
+    }
+    let survey = Survey::of(input.inventory);
+    let timeout = request_timeout(&survey, input.knowledge);
+    let features = input.knowledge.features(from);
+    let transfers = features.has(Feature::MoveLeader) || features.has(Feature::HandsOverAtStop);
+    let mut lines =
+        vec!["connections to a member break when it is stopped; clients go on with another endpoint".to_owned()];
+    if input.knowledge.timing().stop.drains_streams(from) {
+        match watch_streams(&survey) {
+            0 => {}
+            streams => lines.push(format!(
+                "each member takes up to {timeout} longer to stop, because etcd waits for open watch streams \
+                 ({streams} now); the estimate includes this"
+            )),
+        }
+    }
+    lines.push(if transfers {
+        format!(
+            "writes pause for about 0.1 s when leadership moves; a write sent at that moment can hang for {timeout} and \
+             fail, so clients must retry"
+        )
+    } else {
+        format!(
+            "writes pause 1 to 2 s when the leader is stopped, and some may fail: {} cannot hand leadership over, an \
+             election follows",
+            from.minor()
+        )
+    });
+    if let Some(bound) = input.cluster.rollout.availability.max_stall {
+        let surely = if !transfers && bound < MAX_ELECTION {
+            ": here that is to be expected, for an election takes longer"
+        } else {
+            ""
+        };
+        lines.push(format!(
+            "when no member answers for longer than {bound}, the current member is brought up, and the run halts \
+             (max_stall){surely}"
+        ));
+    }
+    lines
+}

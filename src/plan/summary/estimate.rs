@@ -1,0 +1,93 @@
+//! Estimate: how long steps take, by the sizes seen. For people; nothing is decided by it.
+
+use crate::plan::model::{Action, Gate, Operation};
+use crate::plan::steps::raft_snapshots;
+use crate::spec::model::Verify;
+use crate::units::{Bytes, Span};
+
+/// A start, from the command to a healthy member, for a small database.
+pub const START: Span = Span::from_secs(2);
+
+/// The cluster version moves within one interval of the leader's look at all versions (4 to 5 s).
+pub const VERSION_MOVES: Span = Span::from_secs(4);
+
+/// What is over as soon as it was asked for.
+pub const SHORT: Span = Span::from_secs(1);
+
+/// Rates that a modest host and network reach, in bytes a second.
+const NETWORK: u64 = 50 * 1024 * 1024;
+const DISK: u64 = 150 * 1024 * 1024;
+
+fn at_rate(size: Bytes, rate: u64) -> Span {
+    Span::from_secs(size.0.div_ceil(rate))
+}
+
+fn sum(spans: impl IntoIterator<Item = Span>) -> Span {
+    spans.into_iter().map(Span::duration).sum::<std::time::Duration>().into()
+}
+
+pub fn transfer(size: Bytes) -> Span {
+    sum([Span::from_secs(1), at_rate(size, NETWORK)])
+}
+
+pub fn read(size: Bytes) -> Span {
+    sum([Span::from_secs(1), at_rate(size, DISK)])
+}
+
+pub fn backup(size: Bytes, verify: Verify) -> Span {
+    match verify {
+        Verify::Hash => transfer(size),
+        Verify::Restore => sum([transfer(size), read(size), read(size), START]),
+    }
+}
+
+/// What a step takes on a modest host, by the size of the database and what else it moves: to compare two steps of one kind.
+pub fn by_size(action: &Action, db_size: Option<Bytes>) -> Span {
+    let db = db_size.unwrap_or_default();
+    match action {
+        Action::TakeRaftSnapshots(needed) => raft_snapshots::estimate(needed),
+        Action::CompareData { .. } | Action::CompareRestored { .. } => read(db),
+        Action::Backup(action) => {
+            let v3 = if action.v3.is_some() { db.0 } else { 0 };
+            let v2 = action.v2.as_ref().and_then(|v2| v2.size).unwrap_or_default();
+            backup(Bytes(v3.saturating_add(v2.0)), action.verify)
+        }
+        Action::Member(action) => member(&action.operations, &[]),
+        _ => SHORT,
+    }
+}
+
+/// One member: its operations, then the waits that are certain.
+pub fn member(operations: &[Operation], after: &[Gate]) -> Span {
+    let operations = operations.iter().map(|operation| match operation {
+        Operation::HandOver { .. } | Operation::SwapBinary | Operation::SetDataAside | Operation::RewriteSettings => {
+            Span::default()
+        }
+        Operation::LeaveCluster | Operation::JoinCluster => SHORT,
+        Operation::Stop { .. } => Span::from_secs(1),
+        Operation::CopyDataDir { size, .. } => at_rate(*size, DISK),
+        Operation::Start { .. } | Operation::StartJoining { .. } => START,
+    });
+    sum(operations.chain([wait(after)]))
+}
+
+/// The same, for a member that waits `drain` for its clients when it is stopped.
+pub(crate) fn member_with_drain(operations: &[Operation], after: &[Gate], drain: Span) -> Span {
+    let stops = operations.iter().any(|operation| matches!(operation, Operation::Stop { .. }));
+    sum(stops.then_some(drain).into_iter().chain([member(operations, after)]))
+}
+
+/// The waits among the gates that are certain.
+pub fn wait(after: &[Gate]) -> Span {
+    let waits = after.iter().map(|gate| match gate {
+        Gate::Soak { span } => *span,
+        Gate::V2Settle { span, .. } => *span,
+        _ => Span::default(),
+    });
+    waits.max().unwrap_or_default()
+}
+
+/// All steps, one after the other.
+pub fn total<'a>(steps: impl Iterator<Item = &'a crate::plan::model::Step>) -> Span {
+    sum(steps.map(|step| step.estimate))
+}

@@ -1,0 +1,131 @@
+//! Pace: how long steps of runs before took. Estimates go by sizes, for a modest host; after a run or two they go by the hosts that
+//! a cluster has.
+
+use std::mem::discriminant;
+use std::time::Duration;
+
+use crate::plan::model::{Action, Plan, Step};
+use crate::plan::summary::estimate;
+use crate::units::{Bytes, Span};
+
+/// A step that was done, and how long that took, with the waits after it.
+#[derive(Debug, Clone)]
+pub struct StepTook {
+    pub step: Step,
+    /// Of the cluster then.
+    pub db_size: Option<Bytes>,
+    pub took: Duration,
+}
+
+/// Steps are told in tenths of a second.
+const TENTH: Duration = Duration::from_millis(100);
+
+/// Corrects the estimates of a plan by runs of its kind: each step by the middle one of what such steps took, the rungs after it by
+/// all of them.
+pub fn correct(plan: &mut Plan, past: &[StepTook]) {
+    let before = estimate::total(plan.steps()).duration();
+    let db_size = plan.summary.db_size;
+    for step in plan.rungs.iter_mut().flat_map(|rung| &mut rung.steps) {
+        let of_kind = past.iter().filter(|done| discriminant(&done.step.action) == discriminant(&step.action));
+        let mut works: Vec<Duration> = of_kind.map(|done| done.work_of(&step.action, db_size)).collect();
+        works.sort();
+        let Some(work) = works.get(works.len() / 2) else { continue };
+        let tenths = u32::try_from(work.as_millis().div_ceil(TENTH.as_millis())).unwrap_or(u32::MAX);
+        step.estimate = (estimate::wait(&step.after).duration() + TENTH.saturating_mul(tenths)).into();
+    }
+    let after = estimate::total(plan.steps()).duration();
+    if before.is_zero() || after == before {
+        return;
+    }
+    plan.summary.estimate = whole_seconds(after);
+    let all = after.as_secs_f64() / before.as_secs_f64();
+    for later in &mut plan.later {
+        later.estimate = whole_seconds(later.estimate.duration().mul_f64(all));
+    }
+}
+
+impl StepTook {
+    /// How long it would take for this one, without the waits that were certain: they are the spec's, and may be others now. How fast
+    /// these hosts are with much more than they had then is not known: there it is no less than a modest host would need for that.
+    fn work_of(&self, action: &Action, db_size: Option<Bytes>) -> Duration {
+        let work = self.took.saturating_sub(estimate::wait(&self.step.after).duration());
+        let then = estimate::by_size(&self.step.action, self.db_size).duration();
+        let now = estimate::by_size(action, db_size).duration();
+        if then.is_zero() || now == then {
+            return work;
+        }
+        let scaled = work.mul_f64(now.as_secs_f64() / then.as_secs_f64());
+        scaled.max(now.checked_sub(then).map_or(Duration::ZERO, |more| work + more))
+    }
+}
+
+fn whole_seconds(span: Duration) -> Span {
+    Span::from_secs(span.as_secs() + u64::from(span.subsec_nanos() > 0))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::plan::tests::builders::healthy;
+
+    fn upgrade() -> Plan {
+        healthy("3.1.20").to("3.2.32").plan().unwrap()
+    }
+
+    /// As if each step of that plan had taken so many times its estimate, beside the soak.
+    fn took(times: f64) -> Vec<StepTook> {
+        let of_step = |step: &Step| {
+            let certain = estimate::wait(&step.after).duration();
+            let took = certain + (step.estimate.duration() - certain).mul_f64(times);
+            StepTook { step: step.clone(), db_size: upgrade().summary.db_size, took }
+        };
+        upgrade().steps().map(of_step).collect()
+    }
+
+    #[test]
+    fn estimates_go_by_what_steps_took() {
+        let (usual, mut quick, mut slow) = (upgrade(), upgrade(), upgrade());
+        correct(&mut quick, &took(0.1));
+        correct(&mut slow, &took(3.0));
+        assert!(quick.summary.estimate < usual.summary.estimate, "{:?}", quick.summary.estimate);
+        assert!(slow.summary.estimate > usual.summary.estimate, "{:?}", slow.summary.estimate);
+        // What is soaked is soaked on any host.
+        for (one, other) in quick.steps().zip(usual.steps()) {
+            assert!(one.estimate >= estimate::wait(&one.after), "{one:?}");
+            assert!(one.estimate <= other.estimate, "{one:?}");
+        }
+        assert!(quick.steps().any(|step| matches!(step.action, Action::Member(_)) && !step.after.is_empty()));
+    }
+
+    #[test]
+    fn without_a_past_or_with_one_as_expected_nothing_changes() {
+        let usual = upgrade();
+        for past in [Vec::new(), took(1.0)] {
+            let mut plan = usual.clone();
+            correct(&mut plan, &past);
+            assert_eq!(plan, usual);
+        }
+    }
+
+    /// A run with next to nothing in it says little about one with gigabytes.
+    #[test]
+    fn a_cluster_that_has_grown_takes_longer() {
+        let (mut same, mut grown) = (upgrade(), upgrade());
+        grown.summary.db_size = Some(Bytes::mebi(4_000));
+        let past = took(0.1);
+        correct(&mut same, &past);
+        correct(&mut grown, &past);
+        let backup = |plan: &Plan| {
+            let is_backup = |step: &&Step| matches!(step.action, Action::Backup(_));
+            plan.steps().find(is_backup).unwrap().estimate.duration()
+        };
+        assert!(backup(&grown) > backup(&same) + Duration::from_secs(60), "{:?}, {:?}", backup(&grown), backup(&same));
+    }
+
+    #[test]
+    fn one_run_that_stood_still_does_not_decide() {
+        let mut plan = upgrade();
+        correct(&mut plan, &[took(1.0), took(1.0), took(10_000.0)].concat());
+        assert_eq!(plan, upgrade());
+    }
+}

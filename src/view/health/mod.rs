@@ -1,0 +1,7 @@
+//! Status and drift, for people and for monitoring systems.
+
+pub(crate) mod drift;
+pub(crate) mod drift_page;
+pub(crate) mod metrics;
+pub(crate) mod notice;
+pub(crate) mod status;

@@ -1,0 +1,10 @@
+//! Plans and refusals, as text, Markdown and graphs.
+
+pub(crate) mod choices;
+pub(crate) mod graph;
+pub(crate) mod markdown;
+pub(crate) mod phrases;
+pub(crate) mod plan;
+pub(crate) mod refusal;
+pub(crate) mod restore;
+pub(crate) mod step;

@@ -1,0 +1,9 @@
+//! A run in progress, and its summary.
+
+pub(crate) mod availability;
+pub(crate) mod last_words;
+pub(crate) mod live;
+pub(crate) mod members;
+pub(crate) mod narrate;
+pub(crate) mod reporter;
+pub(crate) mod summary;

@@ -1,0 +1,5 @@
+//! Stored runs, backups and locks.
+
+pub(crate) mod backups;
+pub(crate) mod history;
+pub(crate) mod kept;
