@@ -379,7 +379,7 @@ pub(super) async fn file_digest(path: &Path) -> Result<(Bytes, Sha256), BackupEr
 pub(super) fn as_its_schema_says(dir: &Path) -> serde_json::Value {
     let text = std::fs::read(dir.join(FILE)).unwrap();
     let whole = serde_json::from_slice(&text).unwrap();
-    assert_eq!(crate::view::validate::fault_by("backup-manifest", &whole), None);
+    assert_eq!(crate::view::testing::schema::fault_by("backup-manifest", &whole), None);
     whole
 }
 
@@ -503,7 +503,7 @@ mod tests {
         for (field, wrong) in [("format", 2.into()), ("raft_index", "77".into()), ("verify", "none".into())] {
             let mut whole = whole.clone();
             whole[field] = wrong;
-            assert!(crate::view::validate::fault_by("backup-manifest", &whole).is_some(), "{field}");
+            assert!(crate::view::testing::schema::fault_by("backup-manifest", &whole).is_some(), "{field}");
         }
     }
 

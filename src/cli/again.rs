@@ -175,7 +175,7 @@ mod tests {
 
     #[test]
     fn a_way_that_was_cut_short_is_cut_short_again() {
-        let mut plan = crate::view::fixtures::held_upgrade();
+        let mut plan = crate::view::testing::fixtures::held_upgrade();
         assert_eq!(finish(&context("quorate plan"), &plan, &[]).command(), "quorate apply");
         plan.declared.version = "3.4.23".parse().unwrap();
         let goal = plan.goal().minor();

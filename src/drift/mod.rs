@@ -14,11 +14,7 @@ mod judge;
 pub(crate) mod latest;
 mod memory;
 mod restart;
-#[cfg(test)]
-mod restart_tests;
 pub mod status;
-#[cfg(test)]
-mod strangers_tests;
 #[cfg(test)]
 pub(crate) mod tests;
 pub(crate) mod trouble;

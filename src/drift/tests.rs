@@ -1,5 +1,8 @@
 //! Each situation that a cluster may be in, and what is found of it.
 
+mod restart;
+mod strangers;
+
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
@@ -13,7 +16,7 @@ use crate::plan::survey::Survey;
 use crate::plan::tests::builders::*;
 use crate::spec::model::{DriftPolicy, Toggle};
 use crate::units::{Bytes, ClusterId, RaftIndex, Sha256};
-use crate::view::fixtures::whole_rollback;
+use crate::view::testing::fixtures::whole_rollback;
 use crate::view::whole_second;
 
 /// What drift is told from, beside the situation itself.

@@ -31,17 +31,9 @@ mod v3;
 mod verify;
 
 #[cfg(test)]
-mod hostile_tests;
-#[cfg(test)]
-mod login_real_tests;
-#[cfg(test)]
-mod login_tests;
-#[cfg(test)]
-mod real_tests;
-#[cfg(test)]
 pub(crate) mod testing;
 #[cfg(test)]
-mod tls_tests;
+mod tests;
 
 use std::pin::Pin;
 use std::sync::Arc;

@@ -13,14 +13,10 @@ mod downgrade;
 mod driver;
 mod effects;
 pub mod engine;
-#[cfg(test)]
-mod engine_tests;
 mod error;
 pub mod event;
 mod first_write;
 pub mod gates;
-#[cfg(test)]
-mod gates_tests;
 pub mod locks;
 mod logs;
 mod looks;
@@ -34,10 +30,10 @@ pub(crate) mod replace;
 mod restore;
 mod settings;
 mod take_backup;
+#[cfg(test)]
+mod tests;
 mod v2_keys;
 pub mod wait;
-#[cfg(test)]
-mod wait_tests;
 pub mod world;
 
 pub use crate::journal;

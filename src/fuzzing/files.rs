@@ -118,7 +118,7 @@ pub fn journal(bytes: &[u8]) {
 fn read_run(state: &State) -> Result<usize, ()> {
     let unlike = |error: StateError| fit_to_be_shown(&error_text(&error.to_string(), &[], STYLE));
     let run = state.run(RUN).map_err(unlike)?;
-    let plan = view::fixtures::upgrade();
+    let plan = view::testing::fixtures::upgrade();
     let lines = &run.journal.lines;
     let record = RunRecord::new(RUN, Some(&plan), lines, false);
     fit_to_be_shown(&history_text(&record, Some(&plan), (lines, run.journal.torn), None, STYLE));
@@ -132,7 +132,7 @@ fn read_run(state: &State) -> Result<usize, ()> {
 
 /// An engine that is made anew from it has something to do next, whatever it says.
 fn fold(read: &ReadBack) {
-    for plan in [view::fixtures::upgrade(), view::fixtures::whole_rollback()] {
+    for plan in [view::testing::fixtures::upgrade(), view::testing::fixtures::whole_rollback()] {
         let mut engine = Engine::new(&plan);
         for line in &read.lines {
             engine.record(&line.entry);

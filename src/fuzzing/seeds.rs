@@ -5,7 +5,7 @@
 use crate::execute::event::Event;
 use crate::state::Holder;
 use crate::units::Sha256;
-use crate::view::{fixtures, runs};
+use crate::view::testing::{fixtures, runs};
 
 use super::common::scratch;
 

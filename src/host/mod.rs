@@ -17,16 +17,12 @@ mod framing;
 pub(crate) mod fuzzing;
 mod link;
 mod lock;
-#[cfg(test)]
-mod lock_tests;
 mod pace;
 mod perform;
 mod plain_path;
 mod reconnect;
 mod spare;
 mod ssh;
-#[cfg(test)]
-mod sshd;
 mod talk;
 #[cfg(test)]
 mod tests;

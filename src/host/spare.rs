@@ -193,9 +193,9 @@ mod tests {
     use std::time::{Duration, Instant};
 
     use super::super::link::Link;
-    use super::super::sshd::Sshd;
     use super::super::{Host, HostError, Privilege, Script};
     use super::*;
+    use crate::host::tests::sshd::Sshd;
 
     const ECHO: Script = Script {
         name: "echo",

@@ -1,5 +1,8 @@
 //! The room as a whole, on this machine and through a real sshd.
 
+mod lock;
+pub(crate) mod sshd;
+
 use std::collections::HashSet;
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -7,8 +10,8 @@ use std::time::{Duration, Instant};
 use sha2::Digest;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-use super::sshd::Sshd;
 use super::*;
+use crate::host::tests::sshd::Sshd;
 use crate::spec::model::Ssh;
 use crate::units::Span;
 

@@ -20,21 +20,17 @@ pub(crate) mod fuzzing;
 pub mod inventory;
 mod look;
 mod member;
-#[cfg(test)]
-mod member_tests;
 pub(crate) mod options;
 pub mod peer_names;
 mod probe;
-#[cfg(test)]
-mod probe_tests;
-#[cfg(test)]
-mod real_tests;
 mod records;
 mod restart;
 mod seen_files;
 pub mod settings;
 mod specifiers;
 pub(crate) mod systemd;
+#[cfg(test)]
+mod tests;
 mod text;
 pub mod v2_left;
 pub(crate) mod wal;

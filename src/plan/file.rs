@@ -246,7 +246,7 @@ mod tests {
     use std::os::unix::fs::PermissionsExt as _;
 
     use super::*;
-    use crate::view::fixtures;
+    use crate::view::testing::fixtures;
 
     struct Saved {
         _dir: tempfile::TempDir,

@@ -205,8 +205,8 @@ mod tests {
         // In the middle of a rung as well.
         assert_eq!(ids(&[start("d", true), start("c", true), change("b", false), change("a", true)]), ["a", "b"]);
         let of = |plan: &Plan| PastRun::new("x", Some(plan), true).did;
-        assert_eq!(of(&crate::view::fixtures::upgrade()), Did::Change);
-        assert_eq!(of(&crate::view::fixtures::creation()), Did::Change);
+        assert_eq!(of(&crate::view::testing::fixtures::upgrade()), Did::Change);
+        assert_eq!(of(&crate::view::testing::fixtures::creation()), Did::Change);
         let down = crate::plan::tests::builders::healthy("3.2.32").down("m3").plan().unwrap();
         assert!(!down.is_empty());
         assert_eq!(of(&down), Did::Start, "{down:?}");

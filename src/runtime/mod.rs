@@ -29,6 +29,8 @@ mod service;
 mod settings;
 mod site;
 mod stage;
+#[cfg(test)]
+mod tests;
 mod unit;
 
 pub use binary::{
@@ -60,6 +62,3 @@ pub use settings::{KeepSettings, SettingsState, place_settings, put_settings_bac
 pub use site::{Service, Site, staged_path, store_dir};
 pub use stage::{PREFLIGHT_DEADLINE, Preflight, PreflightOutcome, Program, Staged, check_staged, preflight, stage};
 pub use unit::{CreateSpec, Templates, UnitTemplate, member_args, render_unit};
-
-#[cfg(test)]
-mod testing;

@@ -65,7 +65,7 @@ impl Site {
 /// Where quorate keeps releases on a host.
 pub fn store_dir(runtime: &Runtime) -> Result<String, RuntimeError> {
     match runtime {
-        Runtime::Systemd(systemd) => Ok(check_path("store_dir", &systemd.store_dir)?.to_owned()),
+        Runtime::Systemd(systemd) => check_path("store_dir", &systemd.store_dir),
         Runtime::Process(process) => Ok(format!("{}/.quorate", check_path("folder", &process.dir)?)),
     }
 }

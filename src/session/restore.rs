@@ -41,6 +41,7 @@ impl Session {
             ..self.restore_source(&opened, examined, proof, kubernetes)
         };
         let mut live = self.look(Toggle::Off).await?;
+        live.count_hidden_v2_keys().await;
         // Nothing is fetched or tried for a plan that would be refused for other reasons.
         let told = Examined::by_manifest(&opened.kept.manifest);
         if let Err(refusals) = self.decide_restore(&live, &Found::default(), &source(&told, Proof::Manifest), begin) {
@@ -51,7 +52,7 @@ impl Session {
             }
         }
         let mut wanted = declared_releases(&self.cluster, &live.observation.inventory);
-        wanted.insert((self.cluster.version.clone(), crate::artifact::Platform::of_controller().arch.to_owned()));
+        wanted.insert((self.cluster.version.clone(), crate::artifact::Platform::of_controller().arch));
         live.found = get(self, wanted, events).await?;
         let (examined, proof) = match self.cluster.backup.verify {
             Verify::Restore => (self.examine(&opened, &live).await?, Proof::Trial),

@@ -197,7 +197,7 @@ fn backup(line: &Line) -> Option<BackupTaken> {
 mod tests {
     use super::*;
     use crate::journal::JOURNAL_FORMAT;
-    use crate::view::fixtures::upgrade;
+    use crate::view::testing::fixtures::upgrade;
 
     /// Where somebody had put the new binary in place before, members are only restarted: that is an upgrade as well.
     #[test]

@@ -15,8 +15,6 @@ mod drop_in;
 mod environment;
 mod from_variables;
 mod member;
-#[cfg(test)]
-mod real_tests;
 mod shell;
 #[cfg(test)]
 mod tests;

@@ -99,7 +99,7 @@ pub fn check(dir: &Path, inputs: &Inputs) -> Result<Vec<Diagnostic>, Diagnostics
     parse::with_stack(check).unwrap_or_else(|failure| Err(Diagnostics(vec![failure])))
 }
 
-/// The names of the clusters that a spec declares, sorted, whatever else is wrong with it: no value is looked at.
+/// The sorted names of the clusters in the files that parse. No value is evaluated.
 #[must_use]
 pub fn cluster_names(dir: &Path) -> Vec<String> {
     let read = || {

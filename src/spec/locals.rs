@@ -65,7 +65,7 @@ fn collect<'a>(blocks: &[(FileId, &'a Block)], cx: &mut Cx) -> BTreeMap<String, 
                 "A locals block has no label: locals { name = value }.",
             );
         }
-        for structure in block.body.iter() {
+        for structure in &block.body {
             let attribute = match structure {
                 Structure::Attribute(attribute) => attribute,
                 Structure::Block(inner) => {

@@ -78,7 +78,7 @@ impl<'a> Section<'a> {
     /// Reports everything in it that is not known.
     pub fn expect(&self, cx: &mut Cx) {
         let known = self.known;
-        for structure in self.body.iter() {
+        for structure in self.body {
             match structure {
                 Structure::Attribute(attribute) => {
                     let name = attribute.key.as_str();

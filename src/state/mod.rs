@@ -276,7 +276,7 @@ mod tests {
     fn runs_follow_each_other_by_their_ids_also_when_the_clock_goes_back() {
         let dir = tempfile::tempdir().unwrap();
         let state = State::at(dir.path());
-        let plan = crate::view::fixtures::upgrade();
+        let plan = crate::view::testing::fixtures::upgrade();
         // One from a time when the clock went ahead by years, of the format without milliseconds.
         state.begin_run_as("20991231T235959Z-ffffffff", &plan).unwrap();
         let begun: Vec<String> = (0..20).map(|_| state.begin_run(&plan).unwrap().id).collect();
@@ -302,7 +302,7 @@ mod tests {
     fn a_run_is_never_begun_in_the_folder_of_another() {
         let dir = tempfile::tempdir().unwrap();
         let state = State::at(dir.path());
-        let plan = crate::view::fixtures::upgrade();
+        let plan = crate::view::testing::fixtures::upgrade();
         let run = state.begin_run_as("r1", &plan).unwrap();
         assert!(matches!(state.begin_run_as("r1", &plan), Err(StateError::Io { .. })));
         assert_eq!(state.run(&run.id).unwrap().plan, Ok(plan));

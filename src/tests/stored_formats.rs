@@ -15,6 +15,7 @@ use crate::plan::file::{self, is_subset};
 use crate::plan::model::Replacement;
 use crate::state::{Holder, State};
 use crate::view::Again;
+use crate::view::testing::schema::Schema;
 
 fn fixture(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compat/28efd354").join(name)
@@ -138,17 +139,14 @@ fn json_outputs_keep_their_keys_and_enum_values() {
     let types: BTreeSet<&str> = outputs.iter().map(|output| output["type"].as_str().unwrap()).collect();
     assert_eq!(types.len(), 25, "{types:?}");
     for name in types {
-        let mut schema =
-            json(&Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("docs/reference/schema/{name}.json")));
+        let mut schema = Schema::read(name);
         allow_missing_keys(&mut schema);
-        let (mut schemas, mut compiler) = (boon::Schemas::new(), boon::Compiler::new());
-        compiler.add_resource("file:///schema.json", schema).unwrap();
-        let index = compiler.compile("file:///schema.json", &mut schemas).unwrap();
+        let schema = Schema::compile(schema);
         for output in outputs.iter().filter(|output| output["type"] == name) {
-            schemas.validate(output, index).unwrap_or_else(|error| panic!("{name}: {error:#}"));
+            assert_eq!(schema.violation(output), None, "{name}");
             let mut renamed = output.clone();
             renamed["no_such_key"] = true.into();
-            assert!(schemas.validate(&renamed, index).is_err(), "the schema of {name} accepts any key");
+            assert!(schema.violation(&renamed).is_some(), "the schema of {name} accepts any key");
         }
     }
 }

@@ -8,3 +8,15 @@ pub fn whole_second(moment: &str) -> String {
         _ => moment.to_owned(),
     }
 }
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn drops_only_the_fraction_of_a_timestamp() {
+        assert_eq!(whole_second("2026-01-02T03:04:05.678901234Z"), "2026-01-02T03:04:05Z");
+        for other in ["2026-01-02T03:04:05Z", "", "never.", "x.yZ"] {
+            assert_eq!(whole_second(other), other);
+        }
+    }
+}

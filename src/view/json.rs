@@ -6,10 +6,6 @@ use serde_json::{Value, json};
 use crate::plan::model::{Plan, Refusal};
 use crate::units::escape::escape_json;
 
-#[cfg(test)]
-#[path = "../../tests/docs/validate.rs"]
-pub(crate) mod validate;
-
 /// Format of everything in this file.
 pub const JSON_FORMAT: u32 = 1;
 
@@ -76,13 +72,14 @@ pub fn json_line(value: &impl Serialize) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::view::testing::schema;
 
     /// All JSON that tests of the rooms see is as the schemas in docs/reference/schema say.
     pub fn hold_to_its_schema(value: &impl Serialize) {
         let value = serde_json::to_value(value).unwrap();
         // What goes to an Alertmanager is a list, in the form that it asks for.
         if value.is_object()
-            && let Some(why) = validate::fault(&value)
+            && let Some(why) = schema::fault(&value)
         {
             panic!("not as its schema says: {why}\n{value}");
         }

@@ -18,19 +18,9 @@ pub(crate) mod records;
 mod report;
 pub(crate) mod terminal;
 
-#[cfg(test)]
-mod drift_tests;
 #[cfg(any(test, feature = "fuzz"))]
 #[cfg_attr(not(test), allow(dead_code))]
-pub(crate) mod fixtures;
-#[cfg(test)]
-pub(crate) mod hostile;
-#[cfg(test)]
-mod refused;
-#[cfg(test)]
-pub(crate) mod runs;
-#[cfg(test)]
-mod strictness;
+pub(crate) mod testing;
 #[cfg(test)]
 mod tests;
 
@@ -46,8 +36,6 @@ pub use health::metrics::{Looked, drift_metrics, watch_metrics};
 pub use health::notice::{Alert, alerts_json, change_json};
 pub use health::status::{status_json, status_text};
 pub use import::{import_json, import_text};
-#[cfg(test)]
-pub(crate) use json::validate;
 pub use json::{JSON_FORMAT, error_json, json_line, plan_json, refusals_json, stale_json};
 pub use notes::{
     applying_text, backup_json, changed_file_text, diff_text, question_text, report_failed_text, report_json,
@@ -70,7 +58,7 @@ pub use records::kept::{
     verified_json, verified_text,
 };
 pub use report::{ReportOf, ReportedBackup, report_html};
-#[cfg(test)]
-pub(crate) use strictness::let_through;
 pub use terminal::output::{Kind as TerminalKind, Output, Terminal};
 pub use terminal::page::{Color, NARROWEST, Style, USUAL_WIDTH, WIDEST};
+#[cfg(test)]
+pub(crate) use testing::strictness::let_through;

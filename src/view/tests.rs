@@ -1,5 +1,7 @@
 //! Everything that is rendered, as a person sees it.
 
+mod drift;
+
 use std::io::Write;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
@@ -13,6 +15,7 @@ use crate::execute::event::{Event, MemberStrip};
 use crate::journal::Ending;
 use crate::plan::model::Plan;
 use crate::units::{Bytes, Revision};
+use crate::view::testing::{fixtures, refused, runs};
 use crate::view::*;
 
 const WIDTHS: [usize; 3] = [60, 100, 200];

@@ -66,7 +66,7 @@ fn the_report_of_a_run_is_one_private_file() {
 
     assert!(!folder.path().join(".quorate").exists(), "who only looks makes nothing");
     let state = quorate::state::State::at(&folder.path().join(".quorate"));
-    let plan = fixtures::upgrade();
+    let plan = upgrade_plan();
     let kept = state.begin_run_as("20260102T150405Z-7f3a", &plan).unwrap();
     let mut journal = kept.journal().unwrap();
     let (run_id, cluster) = (kept.id.clone(), "prod".to_owned());

@@ -9,21 +9,7 @@ use std::os::unix::ffi::OsStrExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 
-// The fixtures of the view's own tests name these rooms by `crate::`.
-use quorate::{knowledge, observe, runtime, spec, units};
-
-mod plan {
-    pub(crate) use super::testing;
-    pub use quorate::plan::*;
-}
-
-#[allow(dead_code)] // Nor every part that plans are made from.
-#[path = "../../src/plan/testing.rs"]
-mod testing;
-
-#[allow(dead_code)] // Not every plan is shown here.
-#[path = "../../src/view/fixtures.rs"]
-mod fixtures;
+use quorate::plan;
 
 #[path = "../docs/validate.rs"]
 mod validate;
@@ -55,6 +41,11 @@ cluster "test" {
 }
 "#;
 
+/// An upgrade of the cluster `prod` from 3.1.20 to 3.2.32.
+fn upgrade_plan() -> plan::model::Plan {
+    plan::file::load(&Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cli/upgrade.plan")).unwrap()
+}
+
 struct Folder(tempfile::TempDir);
 
 impl Folder {
@@ -68,7 +59,7 @@ impl Folder {
 
     fn saved_plan(&self) -> PathBuf {
         let path = self.path().join("prod.plan");
-        plan::file::save(&fixtures::upgrade(), &path).unwrap();
+        plan::file::save(&upgrade_plan(), &path).unwrap();
         path
     }
 }

@@ -57,19 +57,19 @@ fn a_saved_plan_is_shown() {
     let output = run(&folder, &["show", "prod.plan"]);
     assert_code(&output, 0);
     let style = quorate::view::Style::plain(quorate::view::USUAL_WIDTH);
-    assert_eq!(stdout(&output), quorate::view::plan_text(&fixtures::upgrade(), style));
+    assert_eq!(stdout(&output), quorate::view::plan_text(&upgrade_plan(), style));
 
     let output = run(&folder, &["show", "-json", "prod.plan"]);
     assert_code(&output, 0);
     let json: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
-    assert_eq!(serde_json::from_value::<plan::model::Plan>(json["plan"].clone()).unwrap(), fixtures::upgrade());
+    assert_eq!(serde_json::from_value::<plan::model::Plan>(json["plan"].clone()).unwrap(), upgrade_plan());
 }
 
 #[test]
 fn a_saved_plan_is_written_for_a_pull_request_and_drawn() {
     let folder = Folder::new();
     folder.saved_plan();
-    let plan = fixtures::upgrade();
+    let plan = upgrade_plan();
     for (args, expected) in [
         (&["show", "prod.plan", "-markdown"][..], quorate::view::plan_markdown(&plan)),
         (&["graph", "prod.plan"], quorate::view::plan_graph(&plan, quorate::view::GraphKind::Mermaid)),

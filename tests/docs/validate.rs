@@ -1,6 +1,5 @@
-//! Holds JSON that quorate writes against the schemas in docs/reference/schema. Included by the tests of the view, by
-//! those of the command line, and by the tool that the scripts call: all that a test sees goes through here. Files of
-//! quorate's own go through here as well, the manifest of a backup by the name of its schema.
+//! Validates the JSON that quorate writes against the schemas in docs/reference/schema, for the tests of the command line and
+//! the end-to-end scripts.
 
 use std::collections::BTreeMap;
 use std::path::Path;

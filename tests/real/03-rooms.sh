@@ -14,7 +14,7 @@ for version in "${versions[@]}"; do
 done
 cd "$REPO"
 export QUORATE_TEST_ETCD=$WORK/etcd
-cargo test --locked --lib -- --nocapture etcd:: knowledge::tests::binaries knowledge::tests::calls knowledge::tests::guards knowledge::tests::demands backup:: observe::real runtime::testing::real >"$WORK/log" 2>&1 ||
+cargo test --locked --lib -- --nocapture etcd:: knowledge::tests::binaries knowledge::tests::calls knowledge::tests::guards knowledge::tests::demands backup:: observe::tests::real settings::tests::real runtime::tests::real >"$WORK/log" 2>&1 ||
   fail "$(grep -E '^test .*FAILED|panicked|^failures' -A3 "$WORK/log" | tail -n 60)"
 # A room's test that skips itself for want of etcd would prove nothing.
 if grep 'skipped: .*QUORATE_TEST_ETCD' "$WORK/log"; then fail "tests on real etcd were skipped"; fi

@@ -10,6 +10,7 @@
 . "$TESTS/specs/lib.sh"
 
 snapshots() { find "$SPEC/members" -path '*/data/member/snap/*.snap' | wc -l; }
+clearing() { jq -r 'select(.entry == "outcome" and .effect.effect == "take-raft-snapshots") | .result.result' "$(journal)"; }
 cleared() { jq -c 'select(.entry == "outcome" and .effect.effect == "take-raft-snapshots") | .result.detail' "$(journal)"; }
 
 # Knowledge of one's own that knows both hazards, and clears neither.
@@ -67,15 +68,16 @@ born_on_3_4() {
   journal_reaches "$RUN" 1 "$(entry_of intent take-raft-snapshots)"
   kill -INT "$RUN"
   run_ended 130
-  assert_eq "$(jq -r 'select(.entry == "outcome" and .effect.effect == "take-raft-snapshots") | .result.result' "$(journal)")" left-off
+  assert_eq "$(clearing)" left-off
   say "3.6 and 3.7 with it"
   start_writer quiet "$(endpoints)" --api v3
   began=$SECONDS
   run_expect 0 quorate apply -auto-approve -var release=3.7.1 -until 3.6
   note_done
   cleared_by 100000
+  # The snapshots also cover the v2 entries that 3.5 wrote as it started.
   apply 3.7.1
-  cleared_by 10000
+  assert_eq "$(clearing)" skipped "clearing the log before 3.7"
   echo "note: 3.5.33 to 3.7.1 in $((SECONDS - began)) s"
   stop_writer quiet
   at_version 3.7.1
@@ -97,7 +99,7 @@ born_on_3_5() {
   pkill -P $!
   assert_eq "$(quorate plan -json -var release=3.6.14 | jq '.plan.rungs[0].steps[].action.no_ops // empty')" 0 "planned no-ops"
   apply 3.6.14
-  assert_eq "$(jq -r 'select(.entry == "outcome" and .effect.effect == "take-raft-snapshots") | .result.result' "$(journal)")" skipped
+  assert_eq "$(clearing)" skipped
   assert_eq "$(snapshots)" 0 "raft snapshots"
   say "3.7 without the cure"
   fails_without 3.7.1 "unmarshal should never fail"

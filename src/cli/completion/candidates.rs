@@ -290,7 +290,7 @@ mod tests {
         fs::create_dir(place.path().join("there")).unwrap();
         fs::write(
             place.path().join("there/a.hcl"),
-            "cluster \"own\" {\n  version =\n}\ncluster {}\ncluster \"a b\" {}",
+            "cluster \"own\" {\n  version = var.none\n}\ncluster {}\ncluster \"a b\" {}",
         )
         .unwrap();
         assert_eq!(place.offers("-chdir=there plan -cluster"), "own", "of a spec that somebody writes on");

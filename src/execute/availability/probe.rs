@@ -414,5 +414,4 @@ impl Asker {
 }
 
 #[cfg(test)]
-#[path = "probe_tests.rs"]
 mod tests;

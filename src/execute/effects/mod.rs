@@ -3,9 +3,9 @@
 mod creation;
 mod staging;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures_util::future::join_all;
 use tokio::sync::Mutex;
@@ -18,7 +18,6 @@ use crate::execute::event::Event;
 use crate::execute::logs::Logs;
 use crate::execute::looks::Looks;
 use crate::execute::member;
-use crate::execute::outstanding::Outstanding;
 use crate::execute::put_back::put_back;
 use crate::execute::readd;
 use crate::execute::replace;
@@ -26,17 +25,13 @@ use crate::execute::restore;
 use crate::execute::settings;
 use crate::execute::take_backup;
 use crate::execute::wait::millis;
-use crate::execute::world::{MemberWorld, World, pin};
+use crate::execute::world::World;
 use crate::execute::{first_write, raft_snapshots, v2_keys};
-use crate::host::{Sent, TRANSFER_STALL};
 use crate::journal::{Detail, Effect, EffectResult};
-use crate::knowledge::Knowledge;
-use crate::observe::inventory::{OptionFact, OptionSource};
-use crate::plan::model::{Action, CreateAction, MemberAction, Operation, Plan, Step, StepId};
+use crate::plan::model::{Action, MemberAction, Operation, Plan, Step, StepId};
 use crate::runtime::{
-    FLUSH_DEADLINE, PREFLIGHT_DEADLINE, Preflight, PreflightOutcome, PreparedSwap, Program, RollbackPoint, Room,
-    Staged, StartOutcome, StopOutcome, Templates, create, discard_swap, flush_rollback_point, preflight,
-    seal_rollback_point, stage, start, stop,
+    FLUSH_DEADLINE, PreflightOutcome, PreparedSwap, RollbackPoint, discard_swap, flush_rollback_point,
+    seal_rollback_point,
 };
 use crate::units::{Advised, Bytes, MemberName, Version};
 

@@ -1,41 +1,22 @@
 //! Copies a release to the hosts, and has its binary check the options of each member.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
-use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
-use tokio::sync::Mutex;
-use tokio::task::JoinHandle;
 
 use crate::execute::ExecuteError;
-use crate::execute::compare;
-use crate::execute::downgrade;
 use crate::execute::event::Event;
-use crate::execute::logs::Logs;
-use crate::execute::looks::Looks;
-use crate::execute::member;
 use crate::execute::outstanding::Outstanding;
-use crate::execute::put_back::put_back;
-use crate::execute::readd;
-use crate::execute::replace;
-use crate::execute::restore;
 use crate::execute::settings;
-use crate::execute::take_backup;
 use crate::execute::wait::millis;
-use crate::execute::world::{MemberWorld, World, pin};
-use crate::execute::{first_write, raft_snapshots, v2_keys};
+use crate::execute::world::pin;
 use crate::host::{Sent, TRANSFER_STALL};
-use crate::journal::{Detail, Effect, EffectResult};
+use crate::journal::{Detail, EffectResult};
 use crate::knowledge::Knowledge;
 use crate::observe::inventory::{OptionFact, OptionSource};
-use crate::plan::model::{Action, CreateAction, MemberAction, Operation, Plan, Step, StepId};
-use crate::runtime::{
-    FLUSH_DEADLINE, PREFLIGHT_DEADLINE, Preflight, PreflightOutcome, PreparedSwap, Program, RollbackPoint, Room,
-    Staged, StartOutcome, StopOutcome, Templates, create, discard_swap, flush_rollback_point, preflight,
-    seal_rollback_point, stage, start, stop,
-};
-use crate::units::{Advised, Bytes, MemberName, Version};
+use crate::plan::model::{Action, Step};
+use crate::runtime::{PREFLIGHT_DEADLINE, Preflight, PreflightOutcome, Program, Staged, preflight, stage};
+use crate::units::{Bytes, MemberName, Version};
 
 use super::{Performer, done};
 

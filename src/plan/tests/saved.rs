@@ -10,7 +10,8 @@ use super::rollback::{back, completed, mixed};
 use crate::plan::file::{load, save};
 use crate::plan::model::{Kind, Plan};
 use crate::units::Sha256;
-use crate::view::{let_through, validate};
+use crate::view::let_through;
+use crate::view::testing::schema;
 
 /// The name of the schema, and the `type` of the file.
 const SCHEMA: &str = "quorate-plan";
@@ -53,7 +54,7 @@ fn each_kind_is_as_its_schema_says() {
     ];
     for (kind, plan) in plans {
         assert_eq!(plan.kind, kind);
-        assert_eq!(validate::fault(&saved(&plan)), None, "{kind:?}");
+        assert_eq!(schema::fault(&saved(&plan)), None, "{kind:?}");
     }
 }
 

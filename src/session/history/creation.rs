@@ -1,15 +1,12 @@
 //! Whether the cluster has ever served, or its creation was interrupted.
 
-use crate::drift::AsLeft;
 use crate::execute::NONE_CAME_UP;
 use crate::journal::{Effect, EffectResult, Ending, Entry, Line};
 use crate::observe::inventory::{Inventory, MemberView};
+use crate::plan::Creation;
 use crate::plan::model::{Action, Kind, Plan};
-use crate::plan::{Creation, Held};
 use crate::session::Session;
-use crate::session::plan::Live;
-use crate::session::records::{changing_runs, has_succeeded};
-use crate::units::MemberName;
+use crate::session::records::changing_runs;
 
 impl Session {
     /// Cut off: nothing that was done to the cluster has succeeded yet, its creation was tried, and nobody has seen it serve since.

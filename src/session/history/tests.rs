@@ -5,7 +5,7 @@ use crate::plan::model::{Action, Kind, Plan};
 use crate::plan::tests::builders::healthy;
 use crate::session::Session;
 use crate::units::Sha256;
-use crate::view::fixtures::{creation, held_upgrade};
+use crate::view::testing::fixtures::{creation, held_upgrade};
 
 struct Runs {
     dir: tempfile::TempDir,

@@ -2,6 +2,7 @@
 
 mod config_file;
 mod layouts;
+mod real;
 mod units;
 
 use std::sync::LazyLock;

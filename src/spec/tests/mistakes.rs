@@ -157,7 +157,7 @@ fn what_is_copied_with_the_marks_around_it() {
     let told =
         Fixture::new("```hcl\ncluster \"p\" {\n  version = \"3.5.33\"\n  member \"m1\" { address = \"a\" }\n}\n```\n")
             .errors();
-    assert_eq!(told.iter().map(|error| error.summary.as_str()).collect::<Vec<_>>(), ["Line of Markdown"]);
+    assert_eq!(told.iter().map(|error| error.summary.as_str()).collect::<Vec<_>>(), ["Backquote"]);
 }
 
 #[test]

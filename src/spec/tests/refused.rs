@@ -44,7 +44,7 @@ fn a_runtime_of_no_known_kind_is_the_only_error() {
 }
 
 #[test]
-fn several_syntax_errors_and_what_else_is_wrong_come_at_once() {
+fn only_the_first_of_several_syntax_errors_is_reported() {
     let fixture = Fixture::new(
         "cluster \"p\" {\n  version = 03.2 2\n  member \"m1\" {\n    address = [1,, 2]\n  }\n  member \"m2\" {\n    adress = \"10.0.0.2\"\n  }\n  rollout {\n    soak = \"10\"\n    soak = \"20s\"\n  }\n}\nlocals {\n  a = local.b\n  b = { x = 1, x = 2 }\n}\n",
     )
@@ -63,7 +63,7 @@ fn one_mistake_hides_no_other() {
 
 /// Each in the second member of a spec with other mistakes.
 #[test]
-fn what_is_out_of_balance_hides_nothing_else() {
+fn unbalanced_quotes_and_brackets() {
     let members = [
         "member \"m2\" { address = \"10.0.0.12 }",
         "member \"m2\" { address = 10.0.0.12\" }",
@@ -134,7 +134,7 @@ fn a_spec_is_checked_as_far_as_it_can_be_without_the_values_of_its_variables() {
 
 /// Indents say where a block was meant to end.
 #[test]
-fn a_brace_that_is_missing_hides_nothing_else() {
+fn a_missing_brace() {
     let inner = "cluster \"p\" {\n  version = \"3.2\"\n  member \"m1\" { address = \"10.0.0.1\" }\n  member \"m2\" {\n    adress = \"10.0.0.2\"\n  member \"m3\" { address = \"10.0.0.300\" }\n}\n";
     let last = "variable \"x\" { typo = 1 }\ncluster \"p\" {\n  version = \"3.2\"\n  member \"m1\" { address = \"10.0.0.1\" }\n";
     assert_snapshot!(all([inner, last], Fixture::new));
@@ -510,7 +510,8 @@ fn locals_in_circles() {
     let specs = [
         "locals {\n  a = local.a\n}\n",
         "locals {\n  a = local.b + 1\n  b = \"${local.c}\"\n  c = [for x in local.a : x]\n  d = local.a\n}\n",
-        "locals {\n  a = 1\n  a = 2\n}\nlocals {\n  a = 3\n}\n",
+        "locals {\n  a = 1\n  a = 2\n}\n",
+        "locals {\n  a = 1\n}\nlocals {\n  a = 3\n}\n",
         "locals \"x\" {\n  block {}\n}\n",
     ];
     assert_snapshot!(all(specs, Fixture::new));
@@ -554,7 +555,7 @@ fn refusals(specs: &[&str]) -> String {
 }
 
 #[test]
-fn braces_that_stand_elsewhere_hide_nothing() {
+fn misplaced_braces() {
     assert_snapshot!(refusals(&[
         "cluster \"a\"\n{\n  version = \"latest\"\n  rollout\n  {\n    soak = 5\n  }\n  member \"m1\" { adress = \"10.0.0.11\" }\n}\n",
         "cluster \"one\" \n  version = \"latest\"\n  member \"m1\" { address = \"10.0.0.11\" }\n}\ncluster \"two\" {\n  version = \"late\"\n}\n",
@@ -564,7 +565,7 @@ fn braces_that_stand_elsewhere_hide_nothing() {
 }
 
 #[test]
-fn each_key_that_is_set_twice_is_told_with_all_else_that_is_wrong() {
+fn a_key_that_is_set_twice() {
     assert_snapshot!(refusals(&[
         "cluster \"a\" {\n  version = \"3.5.33\"\n  member \"m1\" { address = \"10.0.0.11\" }\n  settings = {\n    election-timeout = 1\n    election-timeout = 2\n    name = \"x\", snapshot-count = 1, snapshot-count = [2, 3], quota-backend-bytes = {}\n    snapshot-count = 4 }\n}\n",
     ]));

@@ -111,7 +111,7 @@ pub struct Climbed {
 
 /// How long a run was thought to take, and those of the rungs that follow.
 #[derive(Debug, Clone, Copy)]
-pub(in crate::view) struct Expected {
+pub(crate) struct Expected {
     pub(in crate::view) before: Climbed,
     run: Span,
     rungs_after: usize,

@@ -147,7 +147,7 @@ mod tests {
     use super::*;
     use crate::journal::{Detail, JOURNAL_FORMAT, Line};
     use crate::plan::model::Step;
-    use crate::view::fixtures::upgrade;
+    use crate::view::testing::fixtures::upgrade;
 
     #[test]
     fn each_member_is_told_in_the_state_it_was_left_in() {

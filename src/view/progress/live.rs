@@ -34,7 +34,7 @@ pub struct Live {
 
 impl Live {
     /// Draws until it is dropped or cleared, also while nobody tells it anything.
-    pub fn on_stdout(style: Style, output: Output, expected: Option<Expected>) -> Self {
+    pub(crate) fn on_stdout(style: Style, output: Output, expected: Option<Expected>) -> Self {
         let live = Self::on(style, output, Box::new(Size::of_stdout));
         live.drawn().expected = expected.map(|expected| (Instant::now(), expected));
         let drawn = Arc::downgrade(&live.drawn);
@@ -267,11 +267,11 @@ mod tests {
 
     use super::*;
     use crate::plan::model::StepId;
-    use crate::view::fixtures;
     use crate::view::progress::narrate::{Narrator, Pace};
-    use crate::view::runs;
     use crate::view::terminal::area::tests::Screen;
     use crate::view::terminal::page::Tone;
+    use crate::view::testing::fixtures;
+    use crate::view::testing::runs;
 
     const USUAL: Size = Size { columns: 80, rows: 24 };
 

@@ -134,8 +134,8 @@ fn after(effect: &Effect, result: &EffectResult) -> Option<&'static str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::view::fixtures::{upgrade, whole_rollback};
-    use crate::view::runs;
+    use crate::view::testing::fixtures::{upgrade, whole_rollback};
+    use crate::view::testing::runs;
 
     #[test]
     fn each_member_is_told_by_what_is_done_to_it() {

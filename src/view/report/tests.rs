@@ -10,8 +10,8 @@ use crate::execute::event::{KnownCause, LogLine};
 use crate::journal::{Detail, EffectResult, Entry, JOURNAL_FORMAT};
 use crate::plan::model::StepId;
 use crate::units::escape::is_hidden;
-use crate::view::hostile::{HOSTILE, hostile_everywhere, put};
-use crate::view::{fixtures, runs};
+use crate::view::testing::hostile::{HOSTILE, hostile_everywhere, put};
+use crate::view::testing::{fixtures, runs};
 
 /// What our own template writes, and nothing else.
 const TAGS: &str = "html head meta title style body main footer h1 h2 h3 p ol ul li dl dt dd pre code table thead tbody tr th td \

@@ -153,14 +153,6 @@ mod tests {
     }
 
     #[test]
-    fn moments_are_of_whole_seconds() {
-        assert_eq!(whole_second("2026-01-02T03:04:05.678901234Z"), "2026-01-02T03:04:05Z");
-        for other in ["2026-01-02T03:04:05Z", "", "never.", "x.yZ"] {
-            assert_eq!(whole_second(other), other);
-        }
-    }
-
-    #[test]
     fn transfers_have_a_rate_when_there_is_one() {
         let second = Duration::from_secs(1);
         assert_eq!(

@@ -7,8 +7,8 @@ use regex::Regex;
 
 use super::*;
 use crate::units::escape::is_hidden;
-use crate::view::fixtures;
-use crate::view::hostile::{HOSTILE, climb, hostile_everywhere};
+use crate::view::testing::fixtures;
+use crate::view::testing::hostile::{HOSTILE, climb, hostile_everywhere};
 
 /// What a graph holds, whatever its language.
 #[derive(Debug, Default, PartialEq, Eq)]

@@ -6,8 +6,8 @@ use pulldown_cmark::{Event, Options, Parser, Tag};
 
 use super::*;
 use crate::units::escape::is_hidden;
-use crate::view::fixtures;
-use crate::view::hostile::{HOSTILE, climb, hostile_everywhere};
+use crate::view::testing::fixtures;
+use crate::view::testing::hostile::{HOSTILE, climb, hostile_everywhere};
 
 fn parsed(markdown: &str) -> Vec<Event<'_>> {
     let options = Options::ENABLE_TABLES

@@ -1,0 +1,295 @@
+//! The engine on a plan of three members, driven by made-up outcomes.
+
+mod put_back;
+mod stops;
+mod way_down;
+mod whole_cluster;
+
+use std::collections::BTreeSet;
+
+use proptest::prelude::*;
+
+use crate::execute::engine::{Directive, Engine};
+use crate::execute::event::Event;
+use crate::journal::{Detail, Effect, EffectResult, Ending, Entry, GateStage, JOURNAL_FORMAT, Line};
+use crate::plan::model::{Action, Gate, GoesOn, Operation, Plan, StepId};
+use crate::spec::model::OnFailure;
+use crate::units::MemberName;
+use crate::view::testing::fixtures::{held_upgrade, upgrade, way_down, whole_rollback};
+
+/// No run of three members takes more directives than this; one that does goes in circles.
+const MOST_DIRECTIVES: usize = 400;
+
+fn name(text: &str) -> MemberName {
+    text.parse().unwrap()
+}
+
+fn done() -> EffectResult {
+    EffectResult::Done { detail: Detail::Nothing }
+}
+
+fn failed(reason: &str) -> EffectResult {
+    EffectResult::Failed { reason: reason.to_owned(), log: Vec::new(), todo: Vec::new() }
+}
+
+fn held(stage: GateStage, step: StepId, leader: &str) -> Entry {
+    let leader = Some(name(leader));
+    match stage {
+        GateStage::Before => Entry::ReadyFor { step, leader, at_target: Vec::new(), waited_ms: 0 },
+        GateStage::After => Entry::StepDone { step, leader, waited_ms: 0 },
+        GateStage::Undo => Entry::StepUndone { step, leader, waited_ms: 0 },
+    }
+}
+
+fn not_held(stage: GateStage, step: StepId, culprits: &[&str]) -> Entry {
+    let culprits: Vec<_> = culprits.iter().map(|culprit| name(culprit)).collect();
+    let reasons = vec!["it does not hold".to_owned()];
+    Entry::GateFailed {
+        step,
+        stage,
+        reasons,
+        unwell: culprits.clone(),
+        culprits,
+        dead: Vec::new(),
+        cluster_version: None,
+        waited_ms: 0,
+    }
+}
+
+/// As a line of the journal that `apply -json` writes.
+fn fits_its_schema(entry: &Entry) {
+    let line = Line { format: JOURNAL_FORMAT, seq: 1, at: String::new(), entry: entry.clone() };
+    let event =
+        serde_json::json!({ "type": "event", "format": 1, "at": "", "message": "", "event": Event::Journal(line) });
+    let _ = crate::view::json_line(&event);
+}
+
+/// Runs a plan to its end. `answer` makes an entry of each directive, `None` for what goes well.
+fn run(plan: &Plan, leader: &str, mut answer: impl FnMut(&Directive<'_>) -> Option<Entry>) -> (Vec<Effect>, Ending) {
+    let mut engine = Engine::new(plan);
+    let mut effects = Vec::new();
+    for _ in 0..MOST_DIRECTIVES {
+        let directive = engine.directive();
+        let answered = answer(&directive);
+        let entry = match directive {
+            Directive::End(ending) => return (effects, ending),
+            Directive::Await { step, stage, .. } => answered.unwrap_or_else(|| held(stage, step.id, leader)),
+            Directive::Perform { step, effect } => {
+                effects.push(effect.clone());
+                answered.unwrap_or(Entry::Outcome { step: step.id, effect, result: done(), took_ms: 0 })
+            }
+        };
+        fits_its_schema(&entry);
+        engine.record(&entry);
+    }
+    panic!("no end after {MOST_DIRECTIVES} directives");
+}
+
+fn stopped(effects: &[Effect]) -> Vec<String> {
+    effects
+        .iter()
+        .filter_map(|effect| match effect {
+            Effect::Operate { member, operation: Operation::Stop { .. } } => Some(member.to_string()),
+            _ => None,
+        })
+        .collect()
+}
+
+fn is_start_of(directive: &Directive<'_>, member: &str) -> bool {
+    matches!(directive, Directive::Perform { effect: Effect::Operate { member: on, operation: Operation::Start { .. } }, .. }
+        if on.as_str() == member)
+}
+
+fn refuse(directive: &Directive<'_>) -> Option<Entry> {
+    match directive {
+        Directive::Perform { step, effect } => {
+            let result = EffectResult::Refused { reason: "it runs 3.3.27".to_owned(), todo: Vec::new() };
+            Some(Entry::Outcome { step: step.id, effect: effect.clone(), result, took_ms: 0 })
+        }
+        _ => None,
+    }
+}
+
+fn fail(directive: &Directive<'_>) -> Option<Entry> {
+    match directive {
+        Directive::Perform { step, effect } => {
+            Some(Entry::Outcome { step: step.id, effect: effect.clone(), result: failed("it died"), took_ms: 0 })
+        }
+        _ => None,
+    }
+}
+
+#[test]
+fn followers_come_first_and_the_leader_last() {
+    let (effects, ending) = run(&upgrade(), "m2", |_| None);
+    assert_eq!(stopped(&effects), ["m1", "m3", "m2"]);
+    assert_eq!(ending, Ending::Succeeded);
+}
+
+#[test]
+fn a_member_for_whom_all_is_done_already_is_left_alone_and_judged_by_its_gates() {
+    let plan = upgrade();
+    let mut judged = 0;
+    let (effects, ending) = run(&plan, "m3", |directive| match directive {
+        Directive::Perform { step, effect: effect @ Effect::Operate { member, operation: Operation::Stop { .. } } }
+            if member.as_str() == "m1" =>
+        {
+            let result = EffectResult::AlreadyDone { why: "a reboot has done it".to_owned() };
+            Some(Entry::Outcome { step: step.id, effect: effect.clone(), result, took_ms: 0 })
+        }
+        Directive::Await { step, stage: GateStage::After, gates } => {
+            let of_m1 = matches!(&step.action, Action::Member(action) if action.member.as_str() == "m1");
+            judged += usize::from(of_m1 && !gates.is_empty());
+            None
+        }
+        _ => None,
+    });
+    let on_m1 = |effect: &&Effect| matches!(effect, Effect::Operate { member, .. } if member.as_str() == "m1");
+    let last = effects.iter().rfind(on_m1).unwrap();
+    assert!(matches!(last, Effect::Operate { operation: Operation::Stop { .. }, .. }), "{last:?}");
+    assert_eq!((judged, stopped(&effects).len(), ending), (1, 3, Ending::Succeeded));
+}
+
+#[test]
+fn a_member_that_has_become_leader_is_put_off() {
+    // m2 led when the plan was made; m1 leads now.
+    let (effects, ending) = run(&upgrade(), "m1", |_| None);
+    assert_eq!(stopped(&effects), ["m3", "m2", "m1"]);
+    assert_eq!(ending, Ending::Succeeded);
+}
+
+/// Found by the simulation: the controller stood still after the first look, and leadership moved meanwhile.
+#[test]
+fn a_member_that_leads_at_the_second_look_before_its_stop_is_put_off() {
+    let plan = upgrade();
+    let mut engine = Engine::new(&plan);
+    while !engine.is_before_a_stop() {
+        match engine.directive() {
+            Directive::Await { step, stage, .. } => engine.record(&held(stage, step.id, "m2")),
+            Directive::Perform { step, effect } => {
+                engine.record(&Entry::Outcome { step: step.id, effect, result: done(), took_ms: 0 });
+            }
+            Directive::End(ending) => panic!("{ending:?}"),
+        }
+    }
+    let Directive::Perform { step, effect: Effect::Operate { member, .. } } = engine.directive() else { panic!() };
+    engine.record(&held(GateStage::Before, step.id, member.as_str()));
+    assert!(matches!(engine.directive(), Directive::Await { step: next, .. } if next.id != step.id));
+}
+
+#[test]
+fn leadership_that_always_follows_us_does_not_keep_the_run_from_ending() {
+    let plan = upgrade();
+    let (effects, ending) = run(&plan, "m1", |directive| match directive {
+        Directive::Await { step, stage: GateStage::Before, .. } => match &step.action {
+            Action::Member(action) => Some(held(GateStage::Before, step.id, action.member.as_str())),
+            _ => None,
+        },
+        _ => None,
+    });
+    assert_eq!(stopped(&effects).len(), 3);
+    assert_eq!(ending, Ending::Succeeded);
+}
+
+/// What a member is, in the little world of the property below.
+#[derive(Default)]
+struct LittleWorld {
+    down: BTreeSet<MemberName>,
+}
+
+impl LittleWorld {
+    fn take(&mut self, effect: &Effect, worked: bool) {
+        match effect {
+            Effect::Operate { member, operation: Operation::Stop { .. } } if worked => {
+                self.down.insert(member.clone());
+            }
+            Effect::Operate { member, operation: Operation::Start { .. } } | Effect::PutBack { member } if worked => {
+                self.down.remove(member);
+            }
+            _ => {}
+        }
+    }
+}
+
+proptest! {
+    /// Whatever fails, in whatever order: never two members down, and none left down unless putting it back failed.
+    #[test]
+    fn no_chain_of_failures_leaves_a_member_down_or_stops_two(
+        choices in proptest::collection::vec((0u8..12, 0u8..3), 0..MOST_DIRECTIVES),
+    ) {
+        let plan = upgrade();
+        let mut world = LittleWorld::default();
+        let mut choices = choices.into_iter();
+        let mut put_back_failed = false;
+        let (_, ending) = run(&plan, "m2", |directive| {
+            let (choice, leader) = choices.next().unwrap_or((11, 1));
+            let leader = ["m1", "m2", "m3"][usize::from(leader)];
+            match directive {
+                Directive::Perform { step, effect } => {
+                    let worked = choice != 0;
+                    world.take(effect, worked);
+                    put_back_failed |= !worked && matches!(effect, Effect::PutBack { .. });
+                    assert!(world.down.len() <= 1, "two members are down");
+                    let result = if worked { done() } else { failed("by chance") };
+                    Some(Entry::Outcome { step: step.id, effect: effect.clone(), result, took_ms: 0 })
+                }
+                Directive::Await { step, stage, .. } => Some(match choice {
+                    0 => not_held(*stage, step.id, &[leader]),
+                    _ => held(*stage, step.id, leader),
+                }),
+                Directive::End(_) => None,
+            }
+        });
+        if let Ending::Failed { todo, .. } = &ending {
+            prop_assert!(!todo.is_empty(), "nothing is said of what to do");
+        }
+        prop_assert!(world.down.is_empty() || put_back_failed, "{ending:?} leaves {:?} down", world.down);
+    }
+
+    /// A state rebuilt from the journal is the state that was: the next directive is the same.
+    #[test]
+    fn a_journal_gives_the_same_engine_again(length in 0usize..60) {
+        let plan = upgrade();
+        let mut engine = Engine::new(&plan);
+        let mut journal = Vec::new();
+        for _ in 0..length {
+            let entry = match engine.directive() {
+                Directive::End(_) => break,
+                Directive::Await { step, stage, .. } => held(stage, step.id, "m2"),
+                Directive::Perform { step, effect } => Entry::Outcome { step: step.id, effect, result: done(), took_ms: 0 },
+            };
+            engine.record(&entry);
+            journal.push(entry);
+        }
+        let mut again = Engine::new(&plan);
+        for entry in &journal {
+            again.record(entry);
+        }
+        prop_assert_eq!(again.directive(), engine.directive());
+    }
+}
+
+#[test]
+fn what_an_error_says_to_do_reaches_the_person() {
+    let advice = "free space there, then run it again";
+    let (_, ending) = run(&upgrade(), "m2", |directive| match directive {
+        Directive::Perform { step, effect: Effect::Stage } => Some(Entry::Outcome {
+            step: step.id,
+            effect: Effect::Stage,
+            result: EffectResult::failed(&format!("m1: stage: no space left: /\n  do: {advice}"), Vec::new()),
+            took_ms: 0,
+        }),
+        _ => None,
+    });
+    let Ending::Failed { reason, todo, .. } = ending else { panic!("{ending:?}") };
+    assert_eq!(reason, "m1: stage: no space left: /");
+    assert_eq!(todo[0], advice);
+    assert!(todo[1].contains("quorate apply"), "{todo:?}");
+}
+
+fn todo_of(ending: Ending) -> Vec<String> {
+    match ending {
+        Ending::Failed { todo, .. } => todo,
+        other => panic!("{other:?}"),
+    }
+}
