@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # What the test scripts share: paths, assertions, waiting, cleaning up, the
-# writing client. Sourced by tests/real/*.sh, tests/labtests/*.sh and the
+# writing client. Sourced by tests/real/*/*.sh, tests/labtests/*/*.sh and the
 # benchmarks; each of those is one test with a folder of its own, $WORK.
 
 set -euo pipefail

@@ -1,4 +1,4 @@
-# What the rules of examples/drift/alerts.yaml do, told to `promtool test rules` by tests/real/74-prometheus.sh: of each
+# What the rules of examples/drift/alerts.yaml do, told to `promtool test rules` by tests/real/observe/prometheus.sh: of each
 # alert when it fires and when it does not. Series are written start+step x times; the clock begins at 0.
 rule_files:
   - ../../examples/drift/alerts.yaml

@@ -1,0 +1,113 @@
+#!/usr/bin/env bash
+# import on real hosts, of clusters that somebody else installed: the spec that it writes
+# is one of which a plan has nothing to do, from one host or all, under any unit or one
+# of its own on each, plain or TLS, as root or by sudo. Nothing on the hosts is changed.
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
+# shellcheck source=tests/specs/lib.sh
+. "$TESTS/specs/lib.sh"
+
+# imported NAME VERSION [IMPORT OPTION...] -- [OPTION...]: OPTIONs are of install-etcd.
+imported() {
+  local name=$1 version=$2 options=() host
+  shift 2
+  while [[ $1 != -- ]]; do options+=("$1") && shift; done
+  shift
+  say "$name: $version, $*"
+  lab_etcd "$version" "$@"
+  mkdir "$WORK/$name"
+  each_lab_host units before
+  run_expect 0 "${IN_NET[@]}" "$QUORATE" "-chdir=$WORK/$name" import "-ssh-config=$LAB_DIR/ssh_config" "-name=$name" "${options[@]}"
+  assert_contains "$OUT" "cluster $name, 3 members at $version: h1, h2 and h3."
+  assert_contains "$OUT" "nothing to do"
+  cat "$WORK/$name/cluster.hcl"
+  run_expect 0 "${IN_NET[@]}" "$QUORATE" "-chdir=$WORK/$name" plan -detailed-exitcode
+  assert_contains "$OUT" "No changes."
+  run_expect 0 "${IN_NET[@]}" "$QUORATE" "-chdir=$WORK/$name" status
+  for host in h1 h2 h3; do assert_contains "$OUT" "$(unit_of "$host"), active (running), enabled"; done
+  run_expect 0 "${IN_NET[@]}" "$QUORATE" "-chdir=$WORK/$name" drift -json
+  assert_eq "$(json "$WORK/OUT" '[.drift.checks[] | select(.outcome != "holds") | .check] | unique | join(" ")')" "" "checks that were not made"
+  each_lab_host units after
+  each_lab_host same_units
+  drifts "$name"
+  started_again "$name"
+  [[ $name != tls_sudo ]] || without_sudo "$name"
+  [[ $name != one_host ]] || imported_without_root
+  [[ $name != own_units ]] || upgraded "$name"
+  "$TESTS/lab/remove-etcd"
+}
+
+unit_of() { echo "${UNIT//HOST/$1}"; }
+
+# Units, binaries and what lies beside them; not the data, which grows.
+units() { on_host "$2" "find /etc/systemd /usr/local /opt /srv -xdev -path $(printf %q "$DATA") -prune -o -printf '%p %y %m %u:%g %s %T@\n' | sort" >"$WORK/$2.$1"; }
+same_units() { diff "$WORK/$1.before" "$WORK/$1.after" || fail "$1 is not as it was"; }
+
+# A unit that is disabled, and one that was changed and not read again.
+drifts() {
+  on_host h2 systemctl disable "$(unit_of h2)" >/dev/null 2>&1
+  on_host h3 "f=\$(systemctl show -P FragmentPath $(unit_of h3)) && echo '# changed' >>\"\$f\""
+  run_expect 2 "${IN_NET[@]}" "$QUORATE" "-chdir=$WORK/$1" drift -json
+  assert_eq "$(json "$WORK/OUT" '[.drift.findings[] | .check + "=" + .member] | sort | join(" ")')" \
+    "unit-enabled=h2 unit-reloaded=h3 unit-unchanged=h3" "findings"
+}
+
+# Whoever made it: where all members were stopped, apply starts them as they are.
+started_again() {
+  local host
+  on_host h3 systemctl daemon-reload
+  for host in h1 h2 h3; do on_host "$host" systemctl stop "$(unit_of "$host")"; done
+  run_expect 2 "${IN_NET[@]}" "$QUORATE" "-chdir=$WORK/$1" status
+  assert_contains "$OUT" "it was told to stop"
+  run_expect 0 "${IN_NET[@]}" "$QUORATE" "-chdir=$WORK/$1" apply -auto-approve
+  run_expect 0 "${IN_NET[@]}" "$QUORATE" "-chdir=$WORK/$1" status
+}
+
+# Who may not look into a folder does not say that nothing is in it; nor what a process has in an environment that nobody showed.
+without_sudo() {
+  local spec=$WORK/$1/cluster.hcl
+  on_host h1 "chmod 700 $(dirname "$BINARY")"
+  sed '/become *= "sudo"/d' "$spec" >"$WORK/spec" && cp "$WORK/spec" "$spec"
+  run_expect 2 "${IN_NET[@]}" "$QUORATE" "-chdir=$WORK/$1" drift -json
+  assert_eq "$(json "$WORK/OUT" '[.drift.findings[].check] | map(select(. == "binary-on-disk")) | length')" 0 "binaries said to be missing"
+  assert_contains "$(json "$WORK/OUT" '.drift.checks[] | select(.check == "binary-on-disk" and .member == "h1") | tostring')" "may not look into"
+  on_host h1 "chmod 755 $(dirname "$BINARY")"
+  # The key is needed to reach etcd, and only its owner may read it.
+  run_expect 1 "${IN_NET[@]}" "$QUORATE" import "-ssh-config=$LAB_DIR/ssh_config" -user=deploy -out=- 10.77.0.11
+  assert_contains "$ERR" "import again with -sudo"
+}
+
+# An account that is not root cannot write to /usr/local/lib, which does not make it read-only.
+imported_without_root() {
+  run_expect 2 "${IN_NET[@]}" "$QUORATE" import "-ssh-config=$LAB_DIR/ssh_config" -user=deploy -out=- 10.77.0.11
+  assert_contains "$OUT" "This account is not root"
+  assert_not_contains "$OUT" store_dir
+}
+
+# Every member is stopped, changed and started under the unit that is its own, and its host is locked by that name: who holds
+# one of these locks keeps everybody else from the whole cluster.
+upgraded() {
+  local host lock
+  # One host was named; all of them say the same.
+  run_expect 0 "${IN_NET[@]}" "$QUORATE" import "-ssh-config=$LAB_DIR/ssh_config" -out=- 10.77.0.11 10.77.0.12 10.77.0.13
+  for host in h1 h2 h3; do assert_contains "$OUT" "unit = \"$(unit_of "$host")\""; done
+  lock=/run/quorate/$(unit_of h2).lock
+  sed -i 's/^\( *version *= *\)"[^"]*"/\1"3.5.33"/' "$WORK/$1/cluster.hcl"
+  on_host h2 "systemd-run --quiet --unit=holder flock $lock sleep 600"
+  wait_for 10 "$lock is held" on_host h2 "! flock -n $lock true"
+  run_expect 1 "${IN_NET[@]}" "$QUORATE" "-chdir=$WORK/$1" apply -auto-approve
+  assert_contains "$ERR" "$lock"
+  on_host h2 systemctl stop holder
+  run_expect 0 "${IN_NET[@]}" "$QUORATE" "-chdir=$WORK/$1" apply -auto-approve
+  run_expect 0 "${IN_NET[@]}" "$QUORATE" "-chdir=$WORK/$1" plan -detailed-exitcode
+  for host in h1 h2 h3; do
+    assert_eq "$(on_host "$host" "systemctl is-active $(unit_of "$host")")" active "$(unit_of "$host")"
+  done
+}
+
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.4.23 3.5.33
+start_lab 3 --tls
+imported own_units 3.4.23 "-release=file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz" 10.77.0.11 -- --unit etcd@HOST.service
+imported one_host 3.2.32 10.77.0.11 -- --config flags
+imported tls_sudo 3.5.33 -user=deploy -sudo h1=10.77.0.11 10.77.0.12 10.77.0.13 -- --config env --tls --user etcd --unit etcd-main.service --binary /opt/etcd/bin/etcd
+imported file_tls 3.5.33 -user=root 10.77.0.11 -- --config file --tls --user etcd --data "/srv/etcd data"

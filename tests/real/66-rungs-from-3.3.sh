@@ -1,4 +1,0 @@
-#!/usr/bin/env bash
-# The rungs from 3.3 on, each by itself.
-# runs: first
-exec "$(dirname "${BASH_SOURCE[0]}")/66-rungs.sh" from-3.3

@@ -1,0 +1,35 @@
+#!/usr/bin/env bash
+# Nobody serves: a creation that ended by a mistake in the spec goes on once that is mended; members on two patches are started as
+# they are. And an endpoint at which nobody listens is not taken for another one.
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
+# shellcheck source=tests/specs/lib.sh
+. "$TESTS/specs/lib.sh"
+
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.16 3.5.33
+say "a creation whose spec was wrong"
+use_process_spec made 'soak = "0s"' 'verify = "hash"'
+run_expect 1 quorate apply -auto-approve -var release=3.5.33 -var 'settings={ cipher-suites = "AES" }'
+assert_contains "$(sed -n '/^Failed/,$p' "$WORK/OUT")" 'unexpected TLS cipher suite'
+apply 3.5.33
+at_version 3.5.33
+
+say "members on two patches, all down"
+use_process_spec patches 'soak = "0s"' 'verify = "hash"'
+apply 3.5.16
+etcdctl3 put before yes >/dev/null
+in_background apply -auto-approve -var release=3.5.33
+journal_reaches "$RUN" 1 "$(entry_of intent stop)"
+kill -INT "$RUN"
+run_ended 130
+for member in m1 m2 m3; do end_by_hand "$member" KILL; done
+run_expect 0 quorate apply -auto-approve -var release=3.5.33
+assert_contains "$OUT" "all are started as they are"
+apply 3.5.33
+at_version 3.5.33
+assert_eq "$(etcdctl3 get before --print-value-only)" yes "the key of before"
+
+say "an endpoint at which nobody listens"
+port=$("$TESTS/tools/free-ports" 1)
+run_expect 1 "$QUORATE" import "http://127.0.0.1:$port"
+assert_contains "$ERR" "no etcd there serves clients on port $port"

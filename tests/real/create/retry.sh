@@ -1,0 +1,21 @@
+#!/usr/bin/env bash
+# A creation fails because of what the spec says: mended there, the next apply makes
+# the members anew, and asks them where they are now.
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
+# shellcheck source=tests/specs/lib.sh
+. "$TESTS/specs/lib.sh"
+
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33
+use_process_spec mended 'soak = "0s"' 'ready_timeout = "5s"'
+
+say "an address that this machine does not have"
+sed -i 's|http://127.0.0.1:|http://192.0.2.7:|' "$SPEC"/*.hcl
+assert_contains "$(cat "$SPEC"/*.hcl)" 192.0.2.7
+run_expect 1 quorate apply -auto-approve -var release=3.5.33
+assert_contains "$OUT" "ended with exit status 1"
+
+say "the right one"
+sed -i 's|http://192.0.2.7:|http://127.0.0.1:|' "$SPEC"/*.hcl
+apply 3.5.33
+wait_for 10 "m1 answers" answers m1

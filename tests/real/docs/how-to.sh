@@ -1,0 +1,92 @@
+#!/usr/bin/env bash
+# The commands of the pages of docs/how-to, as they stand there, in the life of one cluster; all but `import`.
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
+# shellcheck source=tests/specs/lib.sh
+. "$TESTS/specs/lib.sh"
+
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32
+use_process_spec how-to 'release = "3.1.20"' 'hold_before = null' 'verify = "hash"' 'soak = "0s"'
+run_expect 0 quorate fmt
+port=$("$TESTS/tools/free-ports" 1)
+BACKUP=
+
+# The answer "yes" is given by an option.
+mkdir "$WORK/bin"
+cat >"$WORK/bin/quorate" <<WRAPPER
+#!/usr/bin/env bash
+case "\$*" in apply | rollback | restore\ *) exec "$QUORATE" "\$@" -auto-approve ;; esac
+exec "$QUORATE" "\$@"
+WRAPPER
+chmod +x "$WORK/bin/quorate"
+
+# commands PAGE: the lines that call quorate in its blocks of code, but for those in another language.
+commands() {
+  awk '/^ *```/ { fenced = !fenced; ours = /```(sh)?$/; next }
+    fenced ? ours : /^    / { sub(/^ +/, ""); sub(/^\$ /, ""); if (/^quorate -?[a-z]/) print }' "$REPO/docs/how-to/$1.md"
+}
+
+# types PAGE STATUS COMMAND: beside the spec.
+types() {
+  local page=$1 status=$2 command=$3
+  commands "$page" | grep -Fx -- "$command" >/dev/null || fail "docs/how-to/$page.md does not say: $command"
+  echo "$page: $command" >>"$WORK/typed"
+  command=$(sed -E "s/\b(ID|BACKUP|[0-9]{8}T[0-9]{6}Z-[0-9a-f]{8})\b/$BACKUP/; s|/var/lib/node_exporter/textfile|$WORK|; s/:9799/:$port/" <<<"$command")
+  run_expect "$status" env "PATH=$WORK/bin:$PATH" bash -c "cd '$SPEC' && $command"
+}
+
+# declare_that NAME VALUE: in the spec's variables.
+declare_that() { sed -i -E "s/^($1 *=).*/\1 $2/" "$SPEC/test.auto.hclvars"; }
+
+types create 0 "quorate plan"
+types create 0 "quorate apply"
+types adopt-over-ssh 0 "quorate validate"
+types adopt-over-ssh 0 "quorate plan"
+assert_contains "$OUT" "No changes."
+types air-gapped 0 "quorate plan"
+# Not typed here: it needs a host with such a user. labtests/observe/import.sh imports with the same options, from other addresses.
+echo "adopt-over-ssh: quorate import -user=deploy -sudo 10.0.0.11" >>"$WORK/typed"
+
+types backups 0 "quorate backup"
+BACKUP=$(basename "$(find "$SPEC/.quorate/backups" -name manifest.json -printf '%h\n')")
+types backups 0 "quorate restore ID"
+types restore 0 "quorate restore 20261121T095732Z-fc0332c1"
+types restore 0 "quorate restore -anew BACKUP"
+
+# Held while versions are mixed, and back: at once, then by a plan.
+declare_that release '"3.2.32"'
+declare_that hold_before '"no-return"'
+types after-an-interruption 0 "quorate apply"
+types rollback 0 "quorate rollback"
+run_expect 0 quorate apply -auto-approve
+types rollback 0 "quorate plan -rollback -out=back.plan"
+types rollback 0 "quorate apply back.plan"
+
+declare_that hold_before null
+types drift-in-ci 0 "quorate fmt -check -diff -recursive"
+types drift-in-ci 0 "quorate validate"
+types drift-in-ci 0 "quorate plan -out=pr.plan"
+types drift-in-ci 0 "quorate show -markdown pr.plan"
+assert_contains "$OUT" "3.1.20"
+types upgrade-3.1-to-3.2 0 "quorate plan -out=3.2.plan"
+types upgrade-3.1-to-3.2 0 "quorate apply 3.2.plan"
+# Refused, as the page says: the cluster is another one by now.
+types drift-in-ci 1 "quorate apply pr.plan"
+
+types drift-in-ci 0 "quorate drift -junit=drift.xml -markdown"
+types drift 0 "quorate drift"
+types drift 0 "quorate drift -markdown -junit=drift.xml >drift.md"
+types drift 0 "quorate drift -prometheus=/var/lib/node_exporter/textfile/quorate.prom"
+assert_file "$WORK/quorate.prom"
+# The service ends with 0 when it is told to, once it has looked.
+(wait_for 60 "the service has looked" curl -fsS "http://127.0.0.1:$port/healthz" && pkill -TERM -f "$QUORATE drift -every=15m") &
+types drift 0 "quorate drift -every=15m -listen=127.0.0.1:9799"
+types rewrite-settings 0 "quorate explain experimental-initial-corrupt-check"
+
+for page in "$REPO"/docs/how-to/*.md; do
+  page=$(basename "$page" .md)
+  commands "$page" | sed "s/^/$page: /"
+done | sort -u >"$WORK/said"
+[[ $(wc -l <"$WORK/said") -gt 25 ]] || fail "the commands of the pages are not found"
+left=$(comm -23 "$WORK/said" <(sort -u "$WORK/typed"))
+[[ -z $left ]] || fail "commands of docs/how-to that nobody types here: $left"

@@ -1,0 +1,71 @@
+#!/usr/bin/env bash
+# What changes between a plan and its apply, between the question and its answer, and
+# between two runs: nothing is done on what is no longer so.
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
+# shellcheck source=tests/specs/lib.sh
+. "$TESTS/specs/lib.sh"
+
+# stale WORDS CMD...: it is refused with these words, and nobody is stopped.
+stale() {
+  local words=$1 before
+  shift
+  before=$(running)
+  run_expect 1 "$@"
+  assert_contains "$OUT$ERR" "$words"
+  assert_eq "$(running)" "$before" "processes"
+}
+
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32
+use_process_spec changed 'soak = "0s"' 'verify = "hash"' 'hold_before = "no-return"'
+apply 3.1.20
+put_data_v3
+
+say "keys of the v2 API that came after the plan"
+run_expect 0 quorate plan "-out=$WORK/plan" -var release=3.2.32
+put_data_v2 "$(endpoint m1)"
+stale "had none when the plan was made" quorate apply "$WORK/plan"
+
+say "what a member's next start would use"
+run_expect 0 quorate plan "-out=$WORK/plan" -var release=3.2.32
+env=$SPEC/members/m1/env
+cp "$env" "$WORK/env"
+echo ETCD_SNAPSHOT_COUNT=77 >>"$env"
+stale "m1: what its next start will use was as it runs" quorate apply "$WORK/plan"
+echo ETCD_WAL_DIR=/proc/nope >>"$env"
+refused 3.2.32 data-at-next-start "wal-dir /proc/nope"
+cp "$WORK/env" "$env"
+
+if python3 -c 'import pty' 2>/dev/null; then
+  say "while somebody thinks about the answer"
+  export ON_ASKED="echo ETCD_SNAPSHOT_COUNT=77 >>'$env'"
+  stale "what was approved is not what would be done now" \
+    "$TESTS/tools/on-a-terminal" $'yes\n' "$QUORATE" "-chdir=$SPEC" apply -var release=3.2.32
+  cp "$WORK/env" "$env"
+else
+  echo "note: no python3 with its pty module: nobody was asked"
+fi
+
+say "a binary that was kept"
+run_expect 0 quorate apply -auto-approve -var release=3.2.32
+assert_contains "$OUT" "Held after"
+kept=$SPEC/members/.quorate/3.1.20/etcd
+mv "$kept" "$WORK/kept"
+printf '#!/bin/sh\n: >"%s/ran"\nexec "%s/kept" "$@"\n' "$WORK" "$WORK" >"$kept"
+chmod 755 "$kept"
+stale "not the file that was expected" quorate rollback -auto-approve -var release=3.2.32
+assert_no_file "$WORK/ran"
+mv "$WORK/kept" "$kept"
+echo "# what nobody has to set" >>"$env"
+run_expect 0 quorate rollback -auto-approve -var release=3.2.32
+nothing_left 3.1.20
+
+say "newer files in the place of those that run"
+for member in m1 m2 m3; do
+  cp "$("$TESTS/fixtures/get" 3.2.32)/etcd" "$SPEC/members/$member/new"
+  mv "$SPEC/members/$member/new" "$SPEC/members/$member/etcd"
+done
+run_expect 0 quorate apply -auto-approve -var release=3.2.32
+assert_contains "$OUT" "Held after"
+run_expect 0 quorate rollback -auto-approve -var release=3.2.32
+nothing_left 3.1.20

@@ -1,0 +1,120 @@
+#!/usr/bin/env bash
+# import writes the first spec of a cluster that is there, and a plan of it has nothing
+# to do: plain processes here, on this machine and by ssh; systemd units by ssh
+# in tests/labtests/observe/import.sh. It writes over nothing, and says why there is none.
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
+# shellcheck source=tests/specs/lib.sh
+. "$TESTS/specs/lib.sh"
+
+import() { (cd "$WORK/new" && "$QUORATE" import "$@"); }
+hosts() { find "$SPEC/members" \( -name data -o -name log \) -prune -o -printf '%p %y %m %s %T@ %l\n' | sort; }
+
+imported() {
+  local before
+  before=$(hosts)
+  mkdir "$WORK/new"
+  run_expect 0 import "-process=$SPEC/members" -name=prod
+  assert_contains "$OUT" "Wrote cluster.hcl: cluster prod, 3 members at 3.2.32: m1, m2 and m3."
+  assert_contains "$OUT" "there is nothing to do"
+  assert_eq "$(hosts)" "$before" "what lies on the hosts"
+  cat "$WORK/new/cluster.hcl"
+  run_expect 0 "$QUORATE" "-chdir=$WORK/new" validate
+  run_expect 0 "$QUORATE" "-chdir=$WORK/new" fmt -check
+  run_expect 0 "$QUORATE" "-chdir=$WORK/new" plan -detailed-exitcode
+  assert_contains "$OUT" "No changes. Cluster prod is at the declared version: 3 members at 3.2.32."
+  run_expect 0 "$QUORATE" "-chdir=$WORK/new" drift
+  run_expect 0 "$QUORATE" "-chdir=$WORK/new" status -json
+  assert_eq "$(json "$WORK/OUT" '[.status.members[].name] | join(" ")')" "m1 m2 m3" members
+  # What all members are started with is declared, and held against what they run with.
+  echo --snapshot-count=5000 | tee -a "$SPEC"/members/m?/args >/dev/null
+  for member in m1 m2 m3; do
+    end_by_hand "$member"
+    start_by_hand "$member"
+    wait_for 30 "$member answers" answers "$member"
+  done
+  # Beside the first one it would declare the same members once more.
+  run_expect 1 import "-process=$SPEC/members" -out=second.hcl
+  assert_contains "$ERR" "would not hold with it"
+  [[ ! -e $WORK/new/second.hcl ]] || fail "it was written"
+  run_expect 0 "$QUORATE" "-chdir=$WORK/new" validate
+  mkdir "$WORK/new/more"
+  run_expect 0 import "-process=$SPEC/members" -out=more/second.hcl -json
+  assert_eq "$(json "$WORK/OUT" '[.type, .format, .version, (.problems | length)] | @csv')" '"import",1,"3.2.32",0' "import -json"
+  grep -qE '^    snapshot-count += "5000"$' "$WORK/new/more/second.hcl" || fail "settings: $(cat "$WORK/new/more/second.hcl")"
+}
+
+# The same members on a host that is reached by ssh: from one name, or each by its own.
+by_ssh() {
+  local found=()
+  # Who sees the processes of other tests has to say which are meant.
+  [[ $(id -u) == 0 ]] || found=("-process=$SPEC/members")
+  start_sshd ssh box other
+  mkdir "$WORK/by-ssh"
+  by_ssh_is_clean "${found[@]}" box
+  assert_eq "$(grep -c 'host = "box"' "$WORK/by-ssh/cluster.hcl")" 3 "members that are reached as box"
+  by_ssh_is_clean "-process=$SPEC/members" m1=box m3=other
+  assert_eq "$(grep -c 'host = "other"' "$WORK/by-ssh/cluster.hcl")" 1 "members that are reached as other"
+  run_expect 1 import -process=members "-ssh-config=$WORK/ssh/ssh_config" -out=third.hcl box
+  assert_contains "$ERR" "the whole path is needed"
+  run_expect 1 import "-process=$SPEC" "-ssh-config=$WORK/ssh/ssh_config" -out=third.hcl box
+  assert_contains "$ERR" "no member that quorate started runs below $SPEC"
+}
+by_ssh_is_clean() {
+  rm -f "$WORK/by-ssh/cluster.hcl"
+  run_expect 0 "$QUORATE" "-chdir=$WORK/by-ssh" import "-ssh-config=$WORK/ssh/ssh_config" -name=prod "$@"
+  assert_contains "$OUT" "cluster prod, 3 members at 3.2.32: m1,"
+  assert_contains "$OUT" "there is nothing to do"
+  run_expect 0 "$QUORATE" "-chdir=$WORK/by-ssh" plan -detailed-exitcode
+  assert_contains "$OUT" "No changes. Cluster prod is at the declared version: 3 members at 3.2.32."
+}
+
+refuses() {
+  cp "$WORK/new/cluster.hcl" "$WORK/whole"
+  run_expect 1 import "-process=$SPEC/members"
+  assert_contains "$ERR" "nothing is ever written over"
+  cmp "$WORK/new/cluster.hcl" "$WORK/whole"
+  run_expect 1 import "-process=$WORK/new" -out=third.hcl
+  assert_contains "$ERR" "no folder of a member is in it"
+  run_expect 1 import -out=third.hcl
+  assert_contains "$ERR" "no host is named"
+  run_expect 1 import -out=third.hcl -- -oProxyCommand=x
+  run_expect 1 import -out=third.hcl "x y"
+  run_expect 1 import -out=third.hcl 127.0.0.1:1
+  assert_contains "$ERR" "no spec can be made"
+  end_by_hand m2
+  run_expect 1 import "-process=$SPEC/members" -out=third.hcl
+  assert_contains "$ERR" "m2:"
+  assert_no_file "$WORK/new/third.hcl"
+  start_by_hand m2
+}
+
+# Members have options that 3.6 has dropped. Raising the version and allowing rewrites is enough.
+upgraded() {
+  local member spec=$WORK/upgraded/cluster.hcl
+  "$TESTS/cluster/stop" "$SPEC"
+  use_process_spec to_3_6 'settings = { snapshot-count = "200" }'
+  apply 3.5.33
+  for member in m1 m2 m3; do
+    end_by_hand "$member"
+    printf '%s\n' --enable-v2=true --proxy-failure-wait=1000 --discovery-fallback=proxy >>"$SPEC/members/$member/args"
+    start_by_hand "$member"
+    wait_for 30 "$member answers" answers "$member"
+  done
+  etcdctl3 put kept yes >/dev/null
+  run_expect 0 import "-process=$SPEC/members" "-out=$spec" "-release=file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz"
+  sed -i 's/^  version = .*/  version = "3.6.14"\n  rollout {\n    settings = "rewrite"\n    soak = "0s"\n  }/' "$spec"
+  run_expect 0 "$QUORATE" "-chdir=$WORK/upgraded" validate
+  run_expect 0 "$QUORATE" "-chdir=$WORK/upgraded" apply -auto-approve
+  at_version 3.6.14
+  run_expect 0 "$QUORATE" "-chdir=$WORK/upgraded" plan -detailed-exitcode
+  run_expect 0 "$QUORATE" "-chdir=$WORK/upgraded" drift
+}
+
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32 3.5.33 3.6.14
+use_process_spec import
+apply 3.2.32
+for part in imported by_ssh refuses upgraded; do
+  say "$part"
+  "$part"
+done

@@ -1,0 +1,78 @@
+#!/usr/bin/env bash
+# A rollback or a restore makes no other cluster than the one that is meant: no empty
+# one, none of a single member, none whose members look for each other in vain.
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
+# shellcheck source=tests/specs/lib.sh
+. "$TESTS/specs/lib.sh"
+# shellcheck source=tests/specs/cut-off.sh
+. "$TESTS/specs/cut-off.sh"
+# shellcheck source=tests/specs/restore.sh
+. "$TESTS/specs/restore.sh"
+
+# not_begun WORDS ARG...: refused with these words; nobody is stopped or started.
+not_begun() {
+  local before
+  before=$(running)
+  run_expect 1 quorate "${@:2}" -auto-approve -var release=3.4.23
+  assert_contains "$OUT$ERR" "$1"
+  assert_eq "$(running)" "$before" "processes after a refusal"
+}
+all_answer() { for member in m1 m2 m3; do wait_for 20 "$member answers" answers "$member"; done; }
+# ended_at_the_start ARG...: killed once all members have their new data; their hosts start them, and go down.
+ended_at_the_start() {
+  killed_at "$(entry_of outcome mark-replacement)" "$@" -auto-approve -var release=3.4.23
+  start_all
+  all_answer
+  kill_all
+}
+unmount() { for member in "$@"; do mv "$SPEC/members/$member/data/member" "$WORK/$member.disk"; done; }
+mount_again() { for member in "$@"; do mv "$WORK/$member.disk" "$SPEC/members/$member/data/member"; done; }
+
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.3.27 3.4.23
+use_process_spec one 'soak = "0s"' 'verify = "hash"' 'settings = { enable-v2 = "true" }'
+apply 3.3.27
+put kept >/dev/null
+put_data_v2 "$(endpoint m1)"
+apply 3.4.23
+backup_now 3.4.23
+
+say "a member has another peer URL than its rollback point"
+IFS=', ' read -r id _ _ url _ < <(etcdctl3 member list | grep ' m1,')
+etcdctl3 member update "$id" "--peer-urls=${url/127.0.0.1/localhost}" >/dev/null
+all_answer
+not_begun "its peers would look for it at $url" rollback -points
+etcdctl3 member update "$id" "--peer-urls=$url" >/dev/null
+all_answer
+
+say "a rollback goes on where the disks are not mounted"
+ended_at_the_start 3 rollback -points
+unmount m1 m2 m3
+not_begun "now there is no member data" rollback
+mount_again m1 m2 m3
+run_expect 0 quorate rollback -auto-approve -var release=3.4.23
+has kept || fail "the key is gone"
+assert_eq "$(jq '.result.detail.v2.keys? // empty | . > 0' "$(journal)")" true "whether v2 keys were compared"
+
+say "a recovery by hand has left its option behind"
+kill_all
+echo --force-new-cluster >>"$SPEC/members/m1/args"
+not_begun no-forced-cluster restore "$BACKUP"
+sed -i '$d' "$SPEC/members/m1/args"
+
+say "a restore goes on where the disks are not mounted"
+ended_at_the_start 2 restore "$BACKUP"
+unmount m1 m2
+# As their units would: they make an empty cluster.
+for member in m1 m2; do start_by_hand "$member"; done
+for member in m1 m2; do wait_for 20 "$member answers" answers "$member"; done
+not_begun "now there is other data in $SPEC/members/m2/data" restore "$BACKUP"
+for member in m1 m2; do end_by_hand "$member" KILL && rm -r "$SPEC/members/$member/data/member"; done
+mount_again m1 m2
+restore 3.4.23
+assert_no_file "$SPEC/members/m1/data/member/quorate-put-in-place"
+has kept || fail "the key is gone"
+
+say "all are down, and the rollback points are of before the restore"
+kill_all
+not_begun "it was restored since" rollback -points -to=3.3.27

@@ -1,0 +1,96 @@
+#!/usr/bin/env bash
+# Backups of clusters that were in trouble, or in the middle of something, are restored
+# as well, and the restored cluster is out of it, or says that it is not: one that had
+# run out of space, and one that etcd was being taken down with.
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
+# shellcheck source=tests/specs/lib.sh
+. "$TESTS/specs/lib.sh"
+# shellcheck source=tests/specs/restore.sh
+. "$TESTS/specs/restore.sh"
+
+full() {
+  local value keys i
+  use_process_spec full 'soak = "0s"' 'settings = { "quota-backend-bytes" = "4000000" }'
+  apply 3.4.23
+  value=$(head -c 30000 /dev/zero | tr '\0' x)
+  for ((i = 0; i < 400; i++)); do
+    etcdctl3 put "big/$i" "$value" >/dev/null 2>"$WORK/said" || break
+  done
+  grep "space exceeded" "$WORK/said" >/dev/null || fail "the cluster is not full after $i keys: $(<"$WORK/said")"
+  keys=$(own_v3 m1)
+  backup_now 3.4.23
+  run_expect 0 quorate restore -auto-approve -var release=3.4.23 "$BACKUP"
+  assert_contains "$OUT" "backup-holds-alarm"
+  note_done "full: "
+  as_of_backup "$keys" -
+  no_notes
+  run_expect 1 quorate plan -var release=3.4.23
+  assert_contains "$OUT$ERR" "no-alarm"
+}
+
+on_the_way_down() {
+  local keys
+  # The name is one that env could take for a variable.
+  use_process_spec down=up 'soak = "0s"' 'hold_before = "no-return"'
+  apply 3.6.14
+  put_data_v3
+  # It is held with some members down a minor, and etcd told to go there.
+  run_expect 0 quorate apply -auto-approve -var release=3.5.33
+  assert_contains "$OUT" "Held after"
+  keys=$(own_v3 m1)
+  backup_now 3.5.33
+  run_expect 0 quorate restore -auto-approve -var release=3.6.14 "$BACKUP"
+  assert_contains "$OUT" "remembers it"
+  note_done "on the way down: "
+  at_version 3.6.14
+  as_of_backup "$keys" -
+  nothing_left 3.6.14
+}
+
+# A disk that fills up once the restored data lies ready beside the members: nobody is left down.
+a_disk_that_fills_up() {
+  local keys
+  if [[ $(id -u) != 0 ]]; then
+    echo "note: a disk that fills up is not tried: only root can mount one"
+    return
+  fi
+  use_process_spec disk
+  apply 3.4.23
+  # Members are made where nothing is: m2 moves to its small disk afterwards.
+  end_by_hand m2
+  mv "$SPEC/members/m2" "$WORK/m2"
+  mkdir "$SPEC/members/m2"
+  mount -t tmpfs -o size=450m,mode=755 quorate-test "$SPEC/members/m2"
+  on_exit umount "$SPEC/members/m2"
+  cp -a "$WORK/m2/." "$SPEC/members/m2/"
+  start_by_hand m2
+  wait_for 20 "m2 answers" answers m2
+  put_data_v3
+  backup_now 3.4.23
+  etcdctl3 put after/it x >/dev/null
+  keys=$(own_v3 m1)
+  in_background restore -auto-approve -var release=3.4.23 "$BACKUP"
+  journal_reaches "$RUN" 1 "$(entry_of outcome lay-restored)"
+  kill -STOP "$RUN"
+  # It has all but 30 MB then.
+  head -c "$(($(df --output=avail -B1 "$SPEC/members/m2" | tail -n 1) - 30000000))" /dev/zero >"$SPEC/members/m2/fill"
+  kill -CONT "$RUN"
+  run_ended 1
+  assert_contains "$(<"$WORK/run")" "it was not stopped"
+  assert_eq "$(running | wc -l)" 3 "members that run on a full disk"
+  wait_for 30 "all members answer" all_answer
+  assert_eq "$(own_v3 m1)" "$keys" "keys after a restore that was not begun"
+  rm "$SPEC/members/m2/fill"
+  restore 3.4.23
+}
+all_answer() { answers m1 && answers m2 && answers m3; }
+
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.4.23 3.5.33 3.6.14
+for case in "${@:-full on_the_way_down a_disk_that_fills_up}"; do
+  for part in $case; do
+    say "${part//_/ }"
+    "$part"
+    "$TESTS/cluster/stop" "$SPEC"
+  done
+done

@@ -1,0 +1,58 @@
+#!/usr/bin/env bash
+# Rollback points that make no cluster together are refused, and nobody is stopped: one
+# that lacks its log, those from before a restore, which made another cluster, and those
+# of what an earlier rollback gave up.
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
+# shellcheck source=tests/specs/lib.sh
+. "$TESTS/specs/lib.sh"
+# shellcheck source=tests/specs/restore.sh
+. "$TESTS/specs/restore.sh"
+
+# refused_points WORDS [TO NOW]
+refused_points() {
+  local before
+  before=$(running)
+  run_expect 1 quorate rollback -points -to "${2:-3.1.20}" -auto-approve -var "release=${3:-3.2.32}"
+  assert_contains "$OUT$ERR" "$1"
+  assert_eq "$(running)" "$before" "processes after a refusal"
+}
+
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32 3.3.27
+use_process_spec lives 'soak = "0s"' 'verify = "hash"'
+apply 3.1.20
+put_data_v3
+apply 3.2.32
+backup=$(quorate backup list -json -var release=3.2.32 | jq -r '.backups[-1].id')
+
+say "a point that lacks its log"
+point=$(find "$SPEC/members/m2" -maxdepth 1 -type d -name 'data.quorate-*-v3.1.20')
+mv "$point/member/wal" "$WORK/wal"
+refused_points "it had"
+mv "$WORK/wal" "$point/member/wal"
+
+say "points from before a restore"
+run_expect 0 quorate restore -auto-approve -var release=3.2.32 "$backup"
+refused_points "it was restored since"
+run_expect 1 quorate rollback -auto-approve -var release=3.2.32 -json
+assert_eq "$(json "$WORK/OUT" '.points_missing | length')" 3 "members without a point of this cluster"
+"$TESTS/cluster/stop" "$SPEC"
+
+say "points of what was given up"
+use_process_spec forked 'soak = "0s"' 'verify = "hash"'
+apply 3.1.20
+put_data_v3
+apply 3.2.32
+write_after_v3
+apply 3.3.27
+notes=("$SPEC"/members/*/data.quorate-*-v3.2.32.json)
+assert_eq "$(jq -s '[length, (map(.member_id) | unique | length), (map(.listed | length) | add)] | @csv' -r "${notes[@]}")" "3,3,9" \
+  "who the points are of, and who else was there"
+run_expect 0 quorate rollback -points -to 3.2.32 -auto-approve -var release=3.2.32
+run_expect 0 quorate rollback -points -to 3.1.20 -auto-approve -var release=3.1.20
+assert_eq "$(jq -s 'map(select(.given_up)) | length' "${notes[@]}")" 3 "points that are noted as given up"
+apply 3.2.32
+sed -i 's/^  backup {/  rollback_points { enabled = false }\n  backup {/' "$SPEC/cluster.hcl"
+apply 3.3.27
+refused_points "gave up, when it went back to before that was taken" 3.2.32 3.3.27
+"$TESTS/cluster/stop" "$SPEC"

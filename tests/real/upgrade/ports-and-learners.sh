@@ -1,0 +1,66 @@
+#!/usr/bin/env bash
+# Members that answer otherwise than most: HTTP on a port of its own (listen-client-http-urls), and a learner, which serves few
+# calls. Both are well, and are told so; the first are upgraded as all others.
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
+# shellcheck source=tests/specs/lib.sh
+. "$TESTS/specs/lib.sh"
+
+etcdctl() { ETCDCTL_API=3 "$("$TESTS/fixtures/get" 3.5.33)/etcdctl" --endpoints "$(endpoints)" "$@"; }
+serves() { ETCDCTL_API=3 "$("$TESTS/fixtures/get" 3.5.33)/etcdctl" --endpoints "$(endpoint "$1")" get x --consistency=s >/dev/null 2>&1; }
+is_well() { quorate status -var release=3.5.33 >"$WORK/status" 2>&1; }
+
+http_ports() {
+  local ports member
+  mapfile -t ports < <("$TESTS/tools/free-ports" 3)
+  for member in m1 m2 m3; do
+    end_by_hand "$member"
+    echo "--listen-client-http-urls=http://127.0.0.1:${ports[${member#m} - 1]}" >>"$SPEC/members/$member/args"
+    start_by_hand "$member"
+    wait_for 30 "$member serves" serves "$member"
+  done
+  ! curl -fsS -m 2 -o /dev/null "$(endpoint m1)/version" 2>/dev/null || fail "HTTP is where it was"
+  wait_for 30 "all are told to be well" is_well
+  assert_contains "$(cat "$WORK/status")" "3 of 3 voters serve"
+  run_expect 0 quorate plan -detailed-exitcode -var release=3.5.33
+  run_expect 0 quorate apply -auto-approve -var release=3.6.14
+  note_done "3.6.14: "
+  run_expect 0 quorate status -var release=3.6.14
+}
+
+learner() {
+  local id dir=$SPEC/members/m3 peer
+  id=$(etcdctl member list | awk -F', ' '$3 == "m3" { print $1 }')
+  peer=$(sed -n 's/^--initial-advertise-peer-urls=//p' "$dir/args")
+  # etcd lets nobody change a list of members that has just begun.
+  wait_for 30 "m3 is taken off the list" etcdctl member remove "$id"
+  wait_for 20 "m3 has ended" m3_has_ended
+  mv "$dir/data" "$WORK/data-of-m3"
+  wait_for 30 "m3 is listed as a learner" etcdctl member add m3 --learner --peer-urls="$peer"
+  sed -i 's/^--initial-cluster-state=.*/--initial-cluster-state=existing/' "$dir/args"
+  start_by_hand m3
+  wait_for 30 "m3 serves" serves m3
+  wait_for 30 "m3 is a learner" is_learner
+  run_expect 0 quorate status -json -var release=3.5.33
+  assert_eq "$(json "$WORK/OUT" '.status.members[] | select(.name == "m3") | .unwell')" null "how m3 is"
+  run_expect 2 quorate drift -json -var release=3.5.33
+  assert_eq "$(json "$WORK/OUT" '[.drift.findings[].check] | unique | join(" ")')" "no-learner options-unchanged" "drift"
+  run_expect 1 quorate plan -var release=3.6.14
+  assert_contains "$OUT$ERR" no-learner
+  assert_not_contains "$OUT$ERR" member-answers
+}
+m3_has_ended() { [[ -z $(pid_of m3) ]]; }
+is_learner() {
+  quorate status -json -var release=3.5.33 >"$WORK/status" 2>&1 || true
+  [[ $(json "$WORK/status" '.status.members[] | select(.name == "m3") | .role') == learner ]]
+}
+
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33 3.6.14
+use_process_spec learner 'soak = "0s"' 'verify = "hash"'
+apply 3.5.33
+say "a learner"
+learner
+use_process_spec ports 'soak = "0s"' 'verify = "hash"'
+apply 3.5.33
+say "HTTP on a port of its own"
+http_ports

@@ -1,0 +1,18 @@
+#!/usr/bin/env bash
+# A climb waits between two rungs where the spec says so; Ctrl-C ends it there.
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
+# shellcheck source=tests/specs/lib.sh
+. "$TESTS/specs/lib.sh"
+
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.2.32 3.3.27 3.4.23
+use_process_spec soak 'soak = "0s"' 'verify = "hash"'
+apply 3.2.32
+sed -i 's/^  rollout {/&\n    rung_soak = "1h"/' "$SPEC/cluster.hcl"
+run_expect 2 quorate plan -detailed-exitcode -var release=3.4.23
+assert_contains "$OUT" "then after 1h 3.3.27 -> 3.4.23"
+in_background apply -auto-approve -var release=3.4.23
+wait_for 90 "the wait" grep -q "the rung to 3.4.23 begins in 1h (rung_soak)" "$WORK/run"
+kill -INT "$RUN"
+run_ended 130
+at_version 3.3.27
