@@ -262,7 +262,7 @@ fn where_no_host_can_be_looked_at_status_and_drift_are_errors() {
     assert!(metrics.contains("quorate_drift_up{cluster=\"prod\"} 0\n") && !metrics.contains("findings"), "{metrics}");
     let output = run(&folder, &["drift", "-prometheus=/dev/null"]);
     assert_code(&output, 1);
-    assert!(stderr(&output).contains("no file"), "{}", stderr(&output));
+    assert!(stderr(&output).contains("not a regular file"), "{}", stderr(&output));
 }
 
 #[test]

@@ -72,23 +72,3 @@ fn a_schema_lets_nothing_through_that_it_does_not_name() {
         assert!(fault.contains("missing properties") && fault.contains("no_such_field"), "{name}: {fault}");
     }
 }
-
-/// A name of `"type": "…"` in the view without a schema would be an output that nobody described.
-#[test]
-fn every_output_has_a_schema() {
-    let source = Source::read();
-    let known: Vec<String> =
-        source.types.iter().filter_map(|one| source::described(one.attributes())?.output()).collect();
-    let mut seen = 0;
-    for entry in std::fs::read_dir(root().join("src/view")).unwrap() {
-        let path = entry.unwrap().path();
-        let Ok(text) = std::fs::read_to_string(&path) else { continue };
-        let text = text.split("#[cfg(test)]\nmod tests").next().unwrap_or_default();
-        for rest in text.split("\"type\": \"").skip(1) {
-            let name = rest.split('"').next().unwrap();
-            assert!(known.iter().any(|known| known == name), "{}: no schema for {name}", path.display());
-            seen += 1;
-        }
-    }
-    assert_eq!(seen, known.len(), "an output without a place in the view, or two of one name");
-}

@@ -119,7 +119,6 @@ impl<'s> Shapes<'s> {
             return json!({ "type": "string", "description": "The name of a check; `explain` knows it." });
         }
         let source = self.source;
-        let name = if name == "JournalLine" { "ExecuteLine" } else { name };
         let one = source.find(name, file);
         if !self.known.contains_key(&one.id) {
             // Before its inside is looked at: a type may hold itself.

@@ -78,6 +78,10 @@ impl Source {
         if let Some(one) = named.iter().find(|one| one.file == file).or(by_id) {
             return one;
         }
+        // A type that is re-exported is not in the module that its import names.
+        if let [one] = named[..] {
+            return one;
+        }
         let path = self.uses.get(file).and_then(|uses| uses.get(name));
         let fits = |one: &&&Type| path.is_none_or(|path| path.iter().all(|part| one.file.contains(part.as_str())));
         let fitting: Vec<&&Type> = named.iter().filter(fits).collect();
@@ -228,15 +232,6 @@ pub enum Described {
     Output(String),
     /// `#[file = "backup-manifest"]`: the name is its `type`, where it has one.
     File(String),
-}
-
-impl Described {
-    pub fn output(self) -> Option<String> {
-        match self {
-            Self::Output(name) => Some(name),
-            Self::File(_) => None,
-        }
-    }
 }
 
 pub fn described(attributes: &[Attribute]) -> Option<Described> {
