@@ -52,6 +52,9 @@ skip_for_now() {
   exit 77
 }
 
+# Ends a script here, except under tests/run --full.
+rest_only_in_full_suite() { [[ -n ${QUORATE_TEST_FULL:-} ]] || exit 0; }
+
 need_root() { [[ $(id -u) == 0 ]] || skip "needs root"; }
 
 assert_eq() { [[ $1 == "$2" ]] || fail "${3:-values differ}: expected '$2', got '$1'"; }
@@ -148,6 +151,11 @@ lab_etcd() {
   "$TESTS/lab/install-etcd" "$@"
   # shellcheck source=/dev/null
   . "$LAB_DIR/etcd.env"
+  # A new cluster starts at cluster version 3.0, and moves to its own within seconds.
+  [[ $1 == 2.* ]] || wait_for 20 "the cluster version is ${1%.*}" lab_cluster_version_is "${1%.*}"
+}
+lab_cluster_version_is() {
+  "${IN_NET[@]}" curl -fsS -m 2 "${CURL_TLS[@]}" "${ENDPOINTS%%,*}/version" | grep "\"etcdcluster\":\"$1\."
 }
 
 # start_writer NAME ENDPOINTS [OPTION...]: returns when the first write is

@@ -11,8 +11,7 @@
 # Then the same command is run again and must finish; nothing that was acknowledged is
 # lost, all members hold the same. Every time it begins from the same folders. With
 # FIRST and STEP only every STEPth place. Takes an hour for all; prints a line a place,
-# and at the end how many there were. Not part of tests/run: some places, drawn anew
-# each time, are in tests/real/*/killed.sh.
+# and at the end how many there were. It is part of tests/run --full.
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
 # shellcheck source=tests/specs/lib.sh

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # A cluster that quorate makes on empty hosts, as systemd units, and takes on to
 # the next minor; and the hosts where it must not: something is there already.
+# runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh

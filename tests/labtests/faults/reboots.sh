@@ -2,6 +2,7 @@
 # Hosts that lose power while their member is in hand: stopped, swapped, starting.
 # systemd brings the member up as it then is; apply finishes; the client that
 # writes all the way loses nothing. A unit that would not come up is warned of.
+# suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh

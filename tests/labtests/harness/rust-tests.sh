@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # The runtime room's own tests on a booted host: units that start, die, hang, are
 # masked; by SSH as a user with sudo.
+# suite: full
 set -euo pipefail
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"

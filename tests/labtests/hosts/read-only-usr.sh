@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Hosts as CoreOS and Flatcar are: /usr is read-only, and etcd is in /opt. The plan says where releases could go, and then
 # the upgrade is as any other.
+# suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh

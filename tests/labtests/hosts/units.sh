@@ -3,6 +3,7 @@
 # another owner and mode; units with drop-ins, wrappers, Restart=always; file
 # systems that are read-only or execute nothing; a memory limit; a second etcd.
 # Kept as they were, or refused, or put back; the second etcd is never touched.
+# runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh

@@ -2,6 +2,7 @@
 # Hosts where little is where one looks first: the unit is named by its alias, it writes its log
 # to a file, the data directory is a link, and the WAL has a small disk of its own. What will
 # not fit is found by the plan; why a new binary does not start is read from that file.
+# suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh

@@ -2,6 +2,7 @@
 # import on real hosts, of clusters that somebody else installed: the spec that it writes
 # is one of which a plan has nothing to do, from one host or all, under any unit or one
 # of its own on each, plain or TLS, as root or by sudo. Nothing on the hosts is changed.
+# suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh

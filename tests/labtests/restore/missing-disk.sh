@@ -2,6 +2,7 @@
 # A rollback and a restore are cut off, and the hosts come up without the disks of their
 # data: the members make an empty cluster below them. Neither is finished there; both
 # are once the disks are back.
+# suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh

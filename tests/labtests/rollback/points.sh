@@ -4,6 +4,7 @@
 # rollback points, over SSH. quorate is killed when the first member has its old
 # data again, and that host is powered off and on, so that systemd starts the
 # member by itself. rollback then finishes from the notes alone.
+# suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh

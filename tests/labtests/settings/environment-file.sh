@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # A value in a unit's environment file that 3.2 overlooks and 3.3 ends on: found before
 # anybody is stopped.
+# suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh

@@ -97,6 +97,7 @@ start_lab 3 --tls
 adopted plain 3.1.20 3.2.32 adopt -- --config flags
 adopted env_tls_sudo 3.1.20 3.2.32 adopt-all "$deploy" "$sudo" "$host_client" 'unit = "etcd-main"' -- \
   --config env --tls --user etcd --unit etcd-main.service --binary /opt/etcd/bin/etcd
+rest_only_in_full_suite
 adopted file_tls_root 3.1.20 3.2.32 adopt-all "pki = \"$LAB_DIR/pki\"" 'data_dir = "/srv/etcd data"' -- \
   --config file --tls --user etcd --data "/srv/etcd data"
 # Called like nothing that is known.

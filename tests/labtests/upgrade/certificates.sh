@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Certificates with which a member would not come back, and names that are not
 # etcd's: refused before anything is touched, also by a saved plan.
+# suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Members that listen on a name, which 3.1 does and 3.2 does not: refused before
 # anything is touched.
+# suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh

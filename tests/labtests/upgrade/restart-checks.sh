@@ -2,6 +2,7 @@
 # Members that run well, and would not come back from a restart: a config file that
 # names other data by now, files that their account may no longer use. All is found
 # while they run. And what 3.4 would turn off, for the file does not name it.
+# suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh

@@ -2,6 +2,7 @@
 # From 2.1.1 to 3.5.33 by one apply over SSH, on real hosts that somebody else set up:
 # keys of the v2 API from the start, of v3 from the moment that 3.0 serves it. Clients
 # write all the way, and lose nothing.
+# suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh

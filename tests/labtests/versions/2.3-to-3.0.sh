@@ -3,6 +3,7 @@
 # (systemd, a user with sudo, TLS, a data directory with a blank in its name, a
 # wrapper on one host): two members leave and join again by rollback. Units,
 # owners and modes stay as they were.
+# suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh

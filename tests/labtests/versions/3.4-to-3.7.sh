@@ -2,6 +2,7 @@
 # The upper end of the ladder on real hosts over SSH, on a cluster that somebody else
 # installed with 3.4.23: up to 3.7.1, down to 3.5.33, and up again, each by one apply.
 # A client writes all the way, and loses nothing.
+# runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh

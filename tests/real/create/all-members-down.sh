@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Nobody serves: a creation that ended by a mistake in the spec goes on once that is mended; members on two patches are started as
 # they are. And an endpoint at which nobody listens is not taken for another one.
+# suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh

@@ -34,7 +34,11 @@ end_members() {
   local member pid
   for member in "$WORK"/first/members/m*/; do
     pid=$(head -n 1 "$member/pid" 2>/dev/null) || continue
-    if [[ $(readlink "/proc/$pid/exe") == "$WORK"/first/* ]]; then kill -9 "$pid"; fi
+    if [[ $(readlink "/proc/$pid/exe") == "$WORK"/first/* ]]; then
+      kill -9 "$pid"
+      # Its runner still writes the exit status into the folder that is about to be removed.
+      wait_for 5 "the exit status of $member" test -s "$member/exit"
+    fi
   done
 }
 on_exit end_members

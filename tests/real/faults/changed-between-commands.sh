@@ -4,6 +4,7 @@
 # all members go down; a member is called otherwise when a backup is restored. Nothing
 # is lost unasked, and there is a way on from each. And a WAL directory of its own is in
 # the rollback points of plain processes as well.
+# suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh

@@ -5,6 +5,7 @@
 # somebody else starts on a release ahead. Each time the run halts where it should, and
 # apply finishes afterwards; the client that writes all the way loses nothing. A member that
 # hangs for a moment is waited for, and that is said at once.
+# suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh

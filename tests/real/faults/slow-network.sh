@@ -3,6 +3,7 @@
 # nothing fails; a connection that is cut while a file is sent leaves no half of it.
 # Slower still, by hand: QUORATE_LATENCY (milliseconds, one way), QUORATE_LINE
 # (bytes a second; 125000 are 1 Mbit/s).
+# suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh

@@ -3,6 +3,7 @@
 # by the command that was to finish it, by one that was to give it up, by a plan that
 # was saved before. What was acknowledged meanwhile is never given up unasked, and no
 # new, empty cluster takes the place of one that may have served.
+# suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh

@@ -3,6 +3,7 @@
 # a writing client, looks at real clusters, members of the process runtime, and
 # whether each binary knows the options, answers the calls, and refuses the newer data, that modules/etcd
 # says it does.
+# suite: full
 set -euo pipefail
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"

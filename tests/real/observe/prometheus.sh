@@ -2,6 +2,7 @@
 # What quorate says to Prometheus and to an Alertmanager, told to those themselves:
 # promtool reads the metrics and tries the rules of examples/drift, and an
 # Alertmanager takes the alerts of `drift -every`, tells people, and ends them.
+# suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh

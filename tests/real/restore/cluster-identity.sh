@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # A rollback or a restore makes no other cluster than the one that is meant: no empty
 # one, none of a single member, none whose members look for each other in vain.
+# suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh

@@ -4,6 +4,7 @@
 # it finishes, every member holds what the backup holds, and no member with old data
 # ever served beside restored ones. Meanwhile nothing else may be done to the
 # cluster. Of a v2 backup at some lines only (QUORATE_SEED=N).
+# suite: full
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"

@@ -2,6 +2,7 @@
 # Backups of clusters that were in trouble, or in the middle of something, are restored
 # as well, and the restored cluster is out of it, or says that it is not: one that had
 # run out of space, and one that etcd was being taken down with.
+# suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh

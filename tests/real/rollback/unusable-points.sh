@@ -2,6 +2,7 @@
 # Rollback points that make no cluster together are refused, and nobody is stopped: one
 # that lacks its log, those from before a restore, which made another cluster, and those
 # of what an earlier rollback gave up.
+# suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh

@@ -288,6 +288,7 @@ printf '%s\n' "$PASSWORD" >"$WORK/password"
 grep -qaF "$PASSWORD" "$WORK/password" || fail "the search would find nothing"
 say "user and password: 3.1.20 -> 3.2.32"
 with_a_user
+rest_only_in_full_suite
 say "3.2.32 -> 3.3.27 -> 3.4.23 -> 3.5.33"
 several_rungs
 say "members of 3.5.33"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # More data than copies in a moment: waits are long and say so, and nothing fails for it.
 # (A gigabyte, by hand: tests/bench/large-data.sh.)
+# suite: full
 export QUORATE_PROFILE=debug
 free=$(df -Pk "${TMPDIR:-/tmp}" | awk 'NR == 2 { print $4 }')
 if ((free < 6 * 1024 * 1024)); then

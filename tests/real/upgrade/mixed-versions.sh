@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Half way through a rung: the first member runs the next version. Whatever
 # quorate asks there, no member may end of it; and it can finish the rung.
+# suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh

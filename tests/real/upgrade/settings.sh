@@ -3,6 +3,7 @@
 # that takes them: refused while the spec keeps settings, with the change that
 # would do; rewritten in the member's step where it allows that; back with the old
 # binary, when the new one does not come up and by a rollback.
+# suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh

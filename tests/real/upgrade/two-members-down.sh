@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Two of three members are down: one alone would wait for quorum in vain. apply
 # starts both at once, on the binaries that are in place. No upgrade begins before.
+# suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # More than 50 MB of v2 data: after each member the guide's wait, as the spec
 # sets it, in the plan and kept by apply.
+# suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh

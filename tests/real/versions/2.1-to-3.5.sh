@@ -3,6 +3,7 @@
 # the start and of v3 from the moment that 3.0 serves it: all of both are there at the
 # end, and in the backup of each rung. 3.4 is told to go on serving v2, and what 3.5
 # could not follow in logs that begin on 2.1 is cleared.
+# suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh

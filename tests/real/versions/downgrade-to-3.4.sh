@@ -3,6 +3,7 @@
 # bear a 3.5 cluster, which quorate sets with their binary and takes away on the way
 # up. From 3.6.14 in one declaration, under a writing client; killed after one
 # member, a change of mind, finished; up again. Needs 3.4.32 or later.
+# suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh

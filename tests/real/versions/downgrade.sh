@@ -4,6 +4,7 @@
 # and after one member; finished by apply. Up again to 3.6.14. A change of mind in
 # the middle goes back up, and so does a member whose older binary does not come up.
 # What etcd has no way down to is refused.
+# suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh

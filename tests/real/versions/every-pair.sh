@@ -3,6 +3,7 @@
 # before the last, and back, then all up. (2.3 -> 3.0, where no binary can be put back:
 # its own test. That the old binary refuses what the new one has written: the tests of
 # the knowledge, real/harness/rust-tests.sh.) Up to 3.3; the others with from-3.3, as real/versions/every-pair-from-3.3.sh has it.
+# suite: full
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"

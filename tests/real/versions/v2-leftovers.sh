@@ -209,10 +209,13 @@ given_up() {
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.4.23 3.5.33 3.6.14 3.7.1
 own_modules
 if [[ $# -gt 0 ]]; then "$@" && exit; fi
-born_on_3_4
 born_on_3_5
+"$TESTS/cluster/stop" "$SPEC"
 say "keys of the v2 API"
 with_v2_keys
+"$TESTS/cluster/stop" "$SPEC"
+rest_only_in_full_suite
+born_on_3_4
 "$TESTS/cluster/stop" "$SPEC"
 with_v2_keys_out_of_sight
 "$TESTS/cluster/stop" "$SPEC"
