@@ -154,6 +154,7 @@ lab_etcd() {
   # A new cluster starts at cluster version 3.0, and moves to its own within seconds.
   [[ $1 == 2.* ]] || wait_for 20 "the cluster version is ${1%.*}" lab_cluster_version_is "${1%.*}"
 }
+# shellcheck disable=SC2153 # from etcd.env
 lab_cluster_version_is() {
   "${IN_NET[@]}" curl -fsS -m 2 "${CURL_TLS[@]}" "${ENDPOINTS%%,*}/version" | grep "\"etcdcluster\":\"$1\."
 }
