@@ -4,6 +4,7 @@ use crate::drift::judge::{Judge, Judged, Words};
 use crate::drift::{Check, Finding, Input, Outcome};
 use crate::plan::model::Refusal;
 use crate::plan::restart_refusals;
+use crate::plan::rules::PlanRule;
 use crate::plan::survey::{Standing, Survey, Surveyed};
 
 /// Planner rules that are drift checks under their own name, because the next restart would fail or lose data. Any
@@ -11,10 +12,11 @@ use crate::plan::survey::{Standing, Survey, Surveyed};
 const CRITICAL: [Check; 4] = [Check::NoForcedCluster, Check::LogThere, Check::DataAtNextStart, Check::StartPermitted];
 
 /// Planner rules whose cause another drift check may already have reported under a different name.
-const ALIASES: [(&str, Check); 2] = [("systemd-there", Check::UnitLoaded), ("disk-room", Check::DiskData)];
+const ALIASES: [(PlanRule, Check); 2] =
+    [(PlanRule::SystemdThere, Check::UnitLoaded), (PlanRule::DiskRoom, Check::DiskData)];
 
 /// Rules that an account other than root fails on a healthy host.
-const NEED_ROOT: [&str; 2] = ["store-writable", "binary-replaceable"];
+const NEED_ROOT: [PlanRule; 2] = [PlanRule::StoreWritable, PlanRule::BinaryReplaceable];
 
 /// The planner's refusals, to be distributed over the members.
 pub struct RestartBlockers(Vec<Refusal>);
@@ -52,7 +54,7 @@ impl RestartBlockers {
 
 /// Whether a drift check for the same rule has reported the cause, is ignored, or has said why it could not be made.
 fn is_covered(refusal: &Refusal, is_stopped: bool, judge: &Judge) -> bool {
-    let alias = ALIASES.iter().find(|(rule, _)| *rule == refusal.rule).map(|(_, check)| *check);
+    let alias = ALIASES.iter().find(|(rule, _)| refusal.is(*rule)).map(|(_, check)| *check);
     let Some(check) = alias.or_else(|| Check::ALL.into_iter().find(|check| check.name() == refusal.rule)) else {
         return false;
     };
@@ -68,7 +70,7 @@ fn judged(check: Check, member: &Surveyed<'_>, refusals: Vec<&Refusal>) -> Judge
     let host = member.host().ok_or("its host cannot be seen")?;
     let facts = member.facts().ok_or("the member is not found on its host")?;
     let (unchecked, failed): (Vec<_>, Vec<_>) =
-        refusals.into_iter().partition(|refusal| host.unprivileged && NEED_ROOT.contains(&refusal.rule.as_str()));
+        refusals.into_iter().partition(|refusal| host.unprivileged && NEED_ROOT.iter().any(|rule| refusal.is(*rule)));
     if failed.is_empty() {
         let depends_on_next_start = matches!(check, Check::NoForcedCluster | Check::DataAtNextStart);
         if depends_on_next_start && facts.started_by_other && facts.config_file.is_none() {

@@ -14,6 +14,7 @@ use crate::journal::{Detail, EffectResult};
 use crate::plan::model::{
     Action, Gate, MemberReplacement, Plan, ReplaceAction, Replacement, ReplacementPhase, Step, StepId,
 };
+use crate::plan::rules::PlanRule;
 use crate::runtime::{
     DataPaths, Digest, Laid, MemberNow, Room, StopOutcome, Swap, SwapState, commit_swap, give_up_points, is_running,
     lay_ready, mark_replacement, replace_data, start, stop, swap_binary, unmark_replacement,
@@ -133,7 +134,7 @@ pub fn came_up_since(plan: &Plan, running: usize) -> Option<String> {
     let replacement = plan.replacement().filter(|replacement| replacement.id.is_some())?;
     let quorum = replacement.members.len() / 2 + 1;
     let served_then = plan.basis.members.values().filter(|member| member.member_id.is_some()).count();
-    let is_told = plan.warnings.iter().any(|note| note.rule == "writes-lost");
+    let is_told = plan.warnings.iter().any(|note| note.is(PlanRule::WritesLost));
     (running >= quorum && served_then < quorum && !is_told).then(|| {
         format!("{running} members run that were down when this was planned: they may have taken in writes since")
     })

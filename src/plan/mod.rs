@@ -37,6 +37,7 @@ use crate::plan::checks::findings::{Findings, Words};
 use crate::plan::model::{Action, Kind, PLAN_FORMAT, Plan, Refusal, ReleasePin, ReplacementKind, Rung, Summary};
 use crate::plan::path::target::{Direction, Way};
 use crate::plan::replacing::Notes;
+use crate::plan::rules::PlanRule;
 use crate::plan::survey::{Standing, Survey, Surveyed};
 use crate::runtime::Templates;
 use crate::spec::model::{Cluster, Toggle};
@@ -217,7 +218,7 @@ fn with_a_reason(mut findings: Findings, survey: &Survey<'_>) -> Vec<Refusal> {
             .collect::<Vec<_>>()
             .join("; ");
         findings.refuse(
-            "cluster-answers",
+            PlanRule::ClusterAnswers,
             None,
             Words {
                 seen,
@@ -264,7 +265,7 @@ fn checks_before_change(
                 }
             }
             None => findings.refuse(
-                "rung-known",
+                PlanRule::RungKnown,
                 None,
                 Words {
                     seen: format!("no rung from {} to {} is known", way.live_minor(), way.to.minor()),
@@ -317,7 +318,7 @@ fn files_that_a_swap_would_not_know(
         let version = facts.binary.version.as_ref().map_or_else(|| "of no version".to_owned(), Version::to_string);
         let digest = facts.binary.sha256.map_or_else(|| "not readable".to_owned(), |digest| digest.short());
         findings.refuse(
-            "binary-on-disk",
+            PlanRule::BinaryOnDisk,
             Some(member.view),
             Words {
                 seen: format!(
@@ -350,7 +351,7 @@ fn quorum(survey: &Survey<'_>, way: &Way, findings: &mut Findings) {
     let voters = survey.members.len().max(survey.voters());
     if voters < 3 && !way.left.is_empty() {
         findings.refuse(
-            "quorum-without-member",
+            PlanRule::QuorumWithoutMember,
             None,
             Words {
                 seen: format!("the cluster has {voters} voting member{}", if voters == 1 { "" } else { "s" }),
@@ -363,8 +364,8 @@ fn quorum(survey: &Survey<'_>, way: &Way, findings: &mut Findings) {
         let text =
             format!("{} of {voters} voters serve while one is stopped; quorum is {}", voters - 1, voters / 2 + 1);
         match survey.stopped().next() {
-            None => findings.pass("quorum-without-member", text),
-            Some(_) => findings.later("quorum-without-member", format!("once all are up, {text}")),
+            None => findings.pass(PlanRule::QuorumWithoutMember, text),
+            Some(_) => findings.later(PlanRule::QuorumWithoutMember, format!("once all are up, {text}")),
         }
     }
 }
@@ -376,7 +377,7 @@ fn rollback_points(cluster: &Cluster, survey: &Survey<'_>, way: &Way, findings: 
     }
     if cluster.rollback_points.enabled == Toggle::Off {
         findings.warn(
-            "rollback-points",
+            PlanRule::RollbackPoints,
             None,
             "rollback points are switched off in the spec: after completion the way back is the backup alone",
             None,
@@ -385,7 +386,7 @@ fn rollback_points(cluster: &Cluster, survey: &Survey<'_>, way: &Way, findings: 
     }
     for (member, size) in hosts::too_large_for_rollback_points(cluster, survey, way) {
         findings.warn(
-            "rollback-points",
+            PlanRule::RollbackPoints,
             Some(&member.view.name),
             format!(
                 "no rollback points are taken: the data directory of {} is {size}, `rollback_points.max_size` is {}, and \

@@ -12,6 +12,7 @@ use std::path::PathBuf;
 use serde::{Deserialize, Serialize};
 
 use crate::observe::inventory::ListedMembers;
+use crate::plan::rules::PlanRule;
 use crate::spec::model::{Cluster, HoldPoint};
 use crate::units::{Bytes, ClusterId, ClusterName, MemberId, MemberName, Minor, Revision, Sha256, Span, Version};
 
@@ -229,7 +230,7 @@ impl Plan {
     pub fn done_by(&self) -> Vec<String> {
         let mut words = self.finished_by();
         let gives_up = |step: &Step| matches!(&step.action, Action::EndReplacement { gives_up: Some(_), .. });
-        let loses = self.warnings.iter().any(|note| note.rule == "writes-lost");
+        let loses = self.warnings.iter().any(|note| note.is(PlanRule::WritesLost));
         if self.steps().any(gives_up) {
             words.push("-cancel".to_owned());
         } else if self.kind == Kind::Rollback && loses {

@@ -5,6 +5,7 @@ use crate::observe::inventory::{Inventory, MemberView, RollbackPointFacts};
 use crate::plan::checks::findings::{Findings, Words};
 use crate::plan::model::{Action, Plan, REPLACEMENT_FORMAT, Refusal, Replacement, ReplacementKind, ReplacementPhase};
 use crate::plan::rollback::has_process;
+use crate::plan::rules::PlanRule;
 use crate::plan::survey::{Standing, Survey, Surveyed};
 use crate::units::{Advised, MemberName};
 
@@ -120,7 +121,7 @@ pub fn differs(saved: &Plan, inventory: &Inventory) -> Option<String> {
             {
                 return Some(touched);
             }
-            let is_told = saved.warnings.iter().any(|note| note.rule == "writes-lost");
+            let is_told = saved.warnings.iter().any(|note| note.is(PlanRule::WritesLost));
             let loses = saved.steps().any(|step| matches!(step.action, Action::ReplaceData(_)));
             let is_unknown = note.kind == ReplacementKind::Rollback && loses && !is_told;
             (is_unknown && may_have_served(&survey))
@@ -154,7 +155,7 @@ fn refuse_under_way(inventory: &Inventory, note: &Replacement, findings: &mut Fi
     let marked: Vec<&str> =
         inventory.members.iter().filter(|view| text(view).is_some()).map(|view| view.name.as_str()).collect();
     findings.refuse(
-        "replacement-under-way",
+        PlanRule::ReplacementUnderWay,
         None,
         Words {
             seen: format!(
@@ -196,7 +197,7 @@ fn what_that_takes(note: &Replacement) -> String {
 /// For those that could finish one and cannot act on what they found.
 pub fn refuse_wrong(why: &[String], findings: &mut Findings) {
     findings.refuse(
-        "replacement-note",
+        PlanRule::ReplacementNote,
         None,
         Words {
             seen: why.join("; "),

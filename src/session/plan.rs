@@ -12,6 +12,7 @@ use crate::journal::Entry;
 use crate::observe::inventory::{Device, Holds, Inventory, MemberView, PlaceHere};
 use crate::observe::{Observation, ObserveOptions, SeenFiles, conclude, look_at, peer_names, v2_left, wal};
 use crate::plan::model::{Kind, Plan};
+use crate::plan::rules::PlanRule;
 use crate::plan::summary::pace::{self, StepTook};
 use crate::plan::{Creation, Input, basis, plan, refused_creation, replacing, wanted_releases};
 use crate::session::connect::Hosts;
@@ -118,7 +119,7 @@ impl Session {
         let refusals = match first {
             Ok(plan) if plan.releases_needed() => Vec::new(),
             Ok(plan) => return Ok(Planned { plan: self.at_its_pace(plan), live }),
-            Err(refusals) => refusals.into_iter().filter(|refusal| refusal.rule != "release-available").collect(),
+            Err(refusals) => refusals.into_iter().filter(|refusal| !refusal.is(PlanRule::ReleaseAvailable)).collect(),
         };
         if !refusals.is_empty() {
             return match self.back_to_declared(&mut live, events).await? {

@@ -12,6 +12,7 @@ use crate::knowledge::Feature;
 use crate::observe::login;
 use crate::plan::model::{Plan, Proof, Refusal, RestoreSource, SavedV2, SavedV3, SnapshotFile};
 use crate::plan::restore::{Begin, RestoreInput, plan};
+use crate::plan::rules::PlanRule;
 use crate::plan::{Creation, Input, declared_releases};
 use crate::session::plan::{Live, Planned};
 use crate::session::releases::{Found, get};
@@ -46,7 +47,7 @@ impl Session {
         let told = Examined::by_manifest(&opened.kept.manifest);
         if let Err(refusals) = self.decide_restore(&live, &Found::default(), &source(&told, Proof::Manifest), begin) {
             let refusals: Vec<Refusal> =
-                refusals.into_iter().filter(|refusal| refusal.rule != "release-available").collect();
+                refusals.into_iter().filter(|refusal| !refusal.is(PlanRule::ReleaseAvailable)).collect();
             if !refusals.is_empty() {
                 return Err(SessionError::Refused(refusals));
             }

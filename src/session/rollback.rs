@@ -8,8 +8,9 @@ use crate::backup::{self, Manifest, has_manifest};
 use crate::journal::{Detail, Effect, EffectResult, Entry, Line};
 use crate::plan::model::{Action, Kind, MemberAction, Operation, Plan, Refusal};
 use crate::plan::rollback::{
-    Asked, BackupTaken, By, Choices, LastRun, NOT_KEPT, Rollback, RollbackInput, is_declared, plan, wanted_releases,
+    Asked, BackupTaken, By, Choices, LastRun, Rollback, RollbackInput, is_declared, plan, wanted_releases,
 };
+use crate::plan::rules::PlanRule;
 use crate::plan::{Creation, Input};
 use crate::session::plan::{Live, Planned};
 use crate::session::records::changing_runs;
@@ -74,7 +75,8 @@ impl Session {
         let is_unproved = self.rollback_was_cut_off();
         let input = RollbackInput { input: self.input(live, Creation::NotKnown), runs, backups, asked, is_unproved };
         let (first, wanted) = (plan(&input), wanted_releases(&input));
-        let is_for_want_of_it = |refusals: &Vec<Refusal>| refusals.iter().all(|refusal| refusal.rule == NOT_KEPT);
+        let is_for_want_of_it =
+            |refusals: &Vec<Refusal>| refusals.iter().all(|refusal| refusal.is(PlanRule::OldBinaryKept));
         if wanted.is_empty() || !first.as_ref().is_err_and(is_for_want_of_it) {
             return Ok(first);
         }

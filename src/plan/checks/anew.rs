@@ -3,6 +3,7 @@
 use crate::knowledge::{Feature, Knowledge};
 use crate::plan::checks::findings::{Findings, Words};
 use crate::plan::model::Replacement;
+use crate::plan::rules::PlanRule;
 use crate::plan::steps::settings::at_start;
 use crate::plan::survey::{Standing, Survey, Surveyed};
 use crate::spec::model::{Cluster, Toggle};
@@ -30,7 +31,7 @@ pub fn disks_still_there(survey: &Survey<'_>, note: &Replacement, findings: &mut
         }
         let run = note.id.as_deref().unwrap_or("?");
         findings.refuse(
-            "member-has-data",
+            PlanRule::MemberHasData,
             Some(member.view),
             Words {
                 seen: format!("a disk was mounted at {} when run {run} began, and none is now", noted.data_dir),
@@ -55,7 +56,7 @@ pub fn replaced_data_there(survey: &Survey<'_>, note: &Replacement, findings: &m
             (true, _) => continue,
         };
         findings.refuse(
-            "member-has-data",
+            PlanRule::MemberHasData,
             Some(member.view),
             Words {
                 seen: format!("{} had its data from run {}, and now there {is} in {}", member.view.name, note.id.as_deref().unwrap_or("?"), data.path),
@@ -88,7 +89,7 @@ pub fn forced(member: &Surveyed<'_>, findings: &mut Findings) {
         return;
     }
     findings.refuse(
-        "no-forced-cluster",
+        PlanRule::NoForcedCluster,
         Some(member.view),
         Words {
             seen: format!("{} would be started with {FORCE}, as for a recovery", member.view.name),
@@ -113,7 +114,7 @@ fn without_log(member: &Surveyed<'_>, findings: &mut Findings) {
     let data = &facts.data_dir;
     let place = data.wal_dir.clone().unwrap_or_else(|| format!("{}/member/wal", data.path));
     findings.refuse(
-        "log-there",
+        PlanRule::LogThere,
         Some(member.view),
         Words {
             seen: format!("{} has data in {}, and no log in {place}", member.view.name, data.path),
@@ -154,7 +155,7 @@ pub fn above_their_data(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Know
             continue;
         }
         findings.refuse(
-            "binary-of-the-data",
+            PlanRule::BinaryOfTheData,
             Some(member.view),
             Words {
                 seen: format!(

@@ -6,6 +6,7 @@ use crate::observe::inventory::{MemberFacts, OptionFact, OptionSource};
 use crate::observe::settings::{FileEdit, MOST_FILES, SettingsChange, SettingsFile, SettingsKind};
 use crate::plan::checks::findings::{Findings, Words};
 use crate::plan::path::target::Way;
+use crate::plan::rules::PlanRule;
 use crate::plan::steps::settings::{self, at_start};
 use crate::plan::survey::Surveyed;
 use crate::settings::Rewrite;
@@ -104,5 +105,5 @@ fn refuse(member: &Surveyed<'_>, (version, arch): (&Version, &str), alternative:
         must: format!("etcd {version} exits on {arch} unless that variable is set"),
         fix: format!("{fix}{alternative}"),
     };
-    findings.refuse("unsupported-arch", Some(member.view), words, None);
+    findings.refuse(PlanRule::UnsupportedArch, Some(member.view), words, None);
 }

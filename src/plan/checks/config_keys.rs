@@ -4,6 +4,7 @@ use crate::knowledge::{ConfigRule, ConfigRuleKind, Knowledge};
 use crate::observe::inventory::{MemberFacts, OptionFact, OptionSource};
 use crate::plan::checks::findings::{Findings, Words};
 use crate::plan::checks::options::place;
+use crate::plan::rules::PlanRule;
 use crate::plan::survey::Surveyed;
 use crate::settings::{line_to_write, type_wanted};
 use crate::spec::model::Cluster;
@@ -59,9 +60,9 @@ pub fn check(
         match guards.zip(fix) {
             Some((guards, fix)) => {
                 let must = format!("who is let in does not change unasked. {guards}");
-                findings.refuse("option-that-guards", Some(member.view), Words { seen, must, fix }, None);
+                findings.refuse(PlanRule::OptionThatGuards, Some(member.view), Words { seen, must, fix }, None);
             }
-            None => findings.warn("option-without-effect", Some(&member.view.name), seen, None),
+            None => findings.warn(PlanRule::OptionWithoutEffect, Some(&member.view.name), seen, None),
         }
     }
 }
@@ -92,7 +93,7 @@ fn newly_read(
     let Some(wanted) = type_wanted(flag, is, to, knowledge).filter(|_| reads(to) && !reads(present)) else { return };
     let line = line_to_write(&flag.name, &option.value, to, knowledge).ok().filter(|_| flag.key() == key);
     findings.refuse(
-        "config-value-type",
+        PlanRule::ConfigValueType,
         Some(member.view),
         Words {
             seen: format!("{} is of type {is}, set {}; {present} ignores it", flag.key(), place(option, member)),

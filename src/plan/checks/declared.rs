@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use crate::knowledge::{ConfigRuleKind, Effect, FlagState, Knowledge, Replacement};
 use crate::plan::checks::findings::{Findings, Words};
 use crate::plan::checks::options::host_of;
+use crate::plan::rules::{PlanRule, RuleName};
 use crate::settings::{FEATURE_GATES, gates, older_form};
 use crate::spec::Takes;
 use crate::units::{Span, Version};
@@ -21,12 +22,24 @@ pub struct Slip {
     pub fix: String,
 }
 
+impl RuleName for &Slip {
+    fn rule_name(&self) -> &str {
+        &self.rule
+    }
+}
+
 /// What of declared options ends the version at its start.
 #[must_use]
 pub fn slips(settings: &BTreeMap<String, String>, version: &Version, knowledge: &Knowledge) -> Vec<Slip> {
     let unknown = settings.iter().filter_map(|(option, value)| {
         let (must, fix) = unknown_setting((option, value), version, knowledge)?;
-        Some(Slip { option: option.clone(), seen: option.clone(), rule: "option-removed".to_owned(), must, fix })
+        Some(Slip {
+            option: option.clone(),
+            seen: option.clone(),
+            rule: PlanRule::OptionRemoved.name().to_owned(),
+            must,
+            fix,
+        })
     });
     let mut slips: Vec<Slip> = unknown.collect();
     for rule in knowledge.config_rules(version).filter(|rule| rule.effect == Effect::Exits) {
@@ -56,7 +69,7 @@ pub fn check_all(
 ) {
     for slip in slips(settings, version, knowledge) {
         let seen = format!("`settings` declares {}", slip.seen);
-        findings.refuse(&slip.rule, None, Words { seen, must: slip.must, fix: slip.fix }, None);
+        findings.refuse(&slip, None, Words { seen, must: slip.must.clone(), fix: slip.fix.clone() }, None);
     }
 }
 
@@ -69,7 +82,7 @@ pub fn refuse_setting(
 ) {
     if let Some((must, fix)) = unknown_setting((option, value), version, knowledge) {
         let seen = format!("`settings` declares {option}");
-        findings.refuse("option-removed", None, Words { seen, must, fix }, None);
+        findings.refuse(PlanRule::OptionRemoved, None, Words { seen, must, fix }, None);
     }
 }
 

@@ -2,6 +2,7 @@
 
 use crate::observe::inventory::MemberView;
 use crate::plan::model::{Check, CheckOutcome, Note, Refusal};
+use crate::plan::rules::RuleName;
 use crate::units::{Advised, MemberName};
 
 /// Collects while the planner looks.
@@ -32,12 +33,18 @@ pub fn whom(names: &[MemberName], one: &str, many: &str) -> String {
 }
 
 impl Findings {
-    pub fn refuse(&mut self, rule: &str, view: Option<&MemberView>, words: Words, source: Option<&str>) {
+    pub(crate) fn refuse(
+        &mut self,
+        rule: impl RuleName,
+        view: Option<&MemberView>,
+        words: Words,
+        source: Option<&str>,
+    ) {
         // Who saw it may know better what to do about it than the rule does.
         let Advised { seen, advice } = Advised::of(&words.seen);
         let fix = if advice.is_empty() { words.fix } else { format!("{}; then plan again", advice.join("; ")) };
         let refusal = Refusal {
-            rule: rule.to_owned(),
+            rule: rule.rule_name().to_owned(),
             member: view.map(|view| view.name.clone()),
             host: view.map(|view| view.host_label.clone()),
             seen,
@@ -61,25 +68,31 @@ impl Findings {
         }
     }
 
-    pub fn pass(&mut self, rule: &str, text: impl Into<String>) {
+    pub(crate) fn pass(&mut self, rule: impl RuleName, text: impl Into<String>) {
         self.check(rule, CheckOutcome::Passed, text.into());
     }
 
-    pub fn later(&mut self, rule: &str, text: impl Into<String>) {
+    pub(crate) fn later(&mut self, rule: impl RuleName, text: impl Into<String>) {
         self.check(rule, CheckOutcome::Later, text.into());
     }
 
-    pub fn warn(&mut self, rule: &str, member: Option<&MemberName>, text: impl Into<String>, source: Option<&str>) {
+    pub(crate) fn warn(
+        &mut self,
+        rule: impl RuleName,
+        member: Option<&MemberName>,
+        text: impl Into<String>,
+        source: Option<&str>,
+    ) {
         let text = text.into();
         self.warnings.push(Note {
-            rule: rule.to_owned(),
+            rule: rule.rule_name().to_owned(),
             member: member.cloned(),
             text,
             source: source.map(str::to_owned),
         });
     }
 
-    fn check(&mut self, rule: &str, outcome: CheckOutcome, text: String) {
-        self.checks.push(Check { rule: rule.to_owned(), outcome, text });
+    fn check(&mut self, rule: impl RuleName, outcome: CheckOutcome, text: String) {
+        self.checks.push(Check { rule: rule.rule_name().to_owned(), outcome, text });
     }
 }

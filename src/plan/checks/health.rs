@@ -9,6 +9,7 @@ use crate::observe::inventory::{
 use crate::plan::checks::findings::{Findings, Words, whom};
 use crate::plan::checks::{advice, member_list};
 use crate::plan::create::in_the_way;
+use crate::plan::rules::PlanRule;
 use crate::plan::survey::{Standing, Survey, Surveyed};
 use crate::spec::model::{Cluster, Ownership, Runtime};
 use crate::units::{Bytes, ClusterId, MemberId, MemberName};
@@ -34,7 +35,7 @@ pub fn check(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge, find
         healthy(survey, findings);
     } else if !survey.anybody_serves() && survey.stopped().next().is_some() && survey.voters_out_of_sight() > 0 {
         // Who could not be asked is refused for, and may serve well. That others are down would not be told at all.
-        findings.later("members-healthy", format!("down: {}", started_first(survey)));
+        findings.later(PlanRule::MembersHealthy, format!("down: {}", started_first(survey)));
     }
     quota(survey, knowledge, findings);
     equal_data(survey, findings);
@@ -44,7 +45,7 @@ fn reachable(survey: &Survey<'_>, findings: &mut Findings) {
     for member in &survey.members {
         if let Standing::HostUnknown { why } = member.standing {
             findings.refuse(
-                "host-reachable",
+                PlanRule::HostReachable,
                 Some(member.view),
                 Words {
                     seen: why.to_owned(),
@@ -73,7 +74,7 @@ pub fn let_in(survey: &Survey<'_>, findings: &mut Findings) -> bool {
         let Some(seen) = seen else { continue };
         all = false;
         findings.refuse(
-            "let-in",
+            PlanRule::LetIn,
             Some(member.view),
             Words {
                 seen,
@@ -96,7 +97,7 @@ fn answering(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Findings) {
     for member in &survey.members {
         match member.standing {
             Standing::Silent { why, .. } if why.starts_with(NOT_ASKED) => findings.refuse(
-                "member-asked",
+                PlanRule::MemberAsked,
                 Some(member.view),
                 Words {
                     seen: format!("the process of {} runs, and {why}", member.view.name),
@@ -107,10 +108,15 @@ fn answering(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Findings) {
             ),
             Standing::Silent { why, .. } if why.starts_with(NOT_LET_IN) => {}
             Standing::Silent { why, facts } => {
-                findings.refuse("member-answers", Some(member.view), silent(survey, member.view, (why, facts)), None);
+                findings.refuse(
+                    PlanRule::MemberAnswers,
+                    Some(member.view),
+                    silent(survey, member.view, (why, facts)),
+                    None,
+                );
             }
             Standing::Absent { host } => findings.refuse(
-                "member-found",
+                PlanRule::MemberFound,
                 Some(member.view),
                 Words {
                     seen: not_recognized(cluster, host),
@@ -122,7 +128,7 @@ fn answering(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Findings) {
                 None,
             ),
             Standing::NeverStarted { facts } => findings.refuse(
-                "member-has-data",
+                PlanRule::MemberHasData,
                 Some(member.view),
                 Words {
                     seen: format!("configured, with no member data in {}", facts.data_dir.path),
@@ -162,7 +168,7 @@ pub(in crate::plan) fn hosts_empty(cluster: &Cluster, survey: &Survey<'_>, findi
             continue;
         }
         findings.refuse(
-            "hosts-empty",
+            PlanRule::HostsEmpty,
             Some(member.view),
             Words {
                 seen: not_recognized(cluster, host),
@@ -265,7 +271,7 @@ pub fn one_cluster(survey: &Survey<'_>, findings: &mut Findings) -> bool {
     if let Some((_, first)) = namesakes.first() {
         let names: Vec<&str> = namesakes.iter().map(|(view, _)| view.name.as_str()).collect();
         findings.refuse(
-            "one-cluster",
+            PlanRule::OneCluster,
             None,
             Words {
                 seen: apart(&names, first),
@@ -282,7 +288,7 @@ pub fn one_cluster(survey: &Survey<'_>, findings: &mut Findings) -> bool {
     let each: Vec<String> =
         survey.serving().map(|(view, etcd)| format!("{} belongs to cluster {}", view.name, etcd.cluster_id)).collect();
     findings.refuse(
-        "one-cluster",
+        PlanRule::OneCluster,
         None,
         Words {
             seen: each.join(", "),
@@ -317,7 +323,7 @@ fn data_of_own(survey: &Survey<'_>, findings: &mut Findings) {
             .map(|other| other.view.name.to_string());
         let Some(other) = twice.or(listed).or(swapped) else { continue };
         findings.refuse(
-            "data-of-one-cluster",
+            PlanRule::DataOfOneCluster,
             Some(member.view),
             Words {
                 seen: format!("{name} is down, and its data is that of {other} (member {id})"),
@@ -352,7 +358,7 @@ pub fn data_of_one_cluster(survey: &Survey<'_>, findings: &mut Findings) {
     let each = of_data.iter().map(|(view, id)| format!("{} is down, and its data is of cluster {id}", view.name));
     let serving = serves.map(|id| format!("the members that serve are of cluster {id}"));
     findings.refuse(
-        "data-of-one-cluster",
+        PlanRule::DataOfOneCluster,
         None,
         Words {
             seen: serving.into_iter().chain(each).collect::<Vec<_>>().join("; "),
@@ -372,14 +378,14 @@ fn leader(survey: &Survey<'_>, findings: &mut Findings) -> bool {
         return false;
     }
     if let Some(leader) = survey.leader() {
-        findings.pass("one-leader", format!("all members see {leader} as leader"));
+        findings.pass(PlanRule::OneLeader, format!("all members see {leader} as leader"));
         return true;
     }
     let serving = survey.serving_voters().count();
     if serving < survey.quorum() && serving + survey.stopped_voters().count() >= survey.quorum() {
         let down: Vec<MemberName> = survey.stopped().map(|member| member.view.name.clone()).collect();
         findings.later(
-            "one-leader",
+            PlanRule::OneLeader,
             format!(
                 "{serving} of {} voters serve, which is no quorum and no leader: {} started first, all at once",
                 survey.voters(),
@@ -401,7 +407,7 @@ fn leader(survey: &Survey<'_>, findings: &mut Findings) -> bool {
         })
         .collect();
     findings.refuse(
-        "one-leader",
+        PlanRule::OneLeader,
         None,
         Words {
             seen: format!("{}{}", views.join(", "), down(survey)),
@@ -436,7 +442,7 @@ fn healthy(survey: &Survey<'_>, findings: &mut Findings) {
         match &etcd.unhealthy {
             None => well += 1,
             Some(said) => findings.refuse(
-                "members-healthy",
+                PlanRule::MembersHealthy,
                 Some(view),
                 Words {
                     seen: format!("{} says it is not healthy: {said}", view.name),
@@ -450,9 +456,9 @@ fn healthy(survey: &Survey<'_>, findings: &mut Findings) {
     let all = survey.members.len();
     let down = survey.stopped().count();
     if well == all {
-        findings.pass("members-healthy", format!("{well} of {well} members healthy"));
+        findings.pass(PlanRule::MembersHealthy, format!("{well} of {well} members healthy"));
     } else if well + down == all {
-        findings.later("members-healthy", format!("{well} of {all} members healthy: {}", started_first(survey)));
+        findings.later(PlanRule::MembersHealthy, format!("{well} of {all} members healthy: {}", started_first(survey)));
     }
 }
 
@@ -485,7 +491,7 @@ fn alarms(survey: &Survey<'_>, findings: &mut Findings) -> bool {
         let about = survey.name_of(alarm.member).map_or_else(|| alarm.member.to_string(), MemberName::to_string);
         let fix = cure_of_alarm(&alarm.kind);
         findings.refuse(
-            "no-alarm",
+            PlanRule::NoAlarm,
             survey.members.iter().find(|member| member.view.name.as_str() == about).map(|member| member.view),
             Words {
                 seen: format!("alarm {} on {about}", alarm.kind),
@@ -515,7 +521,7 @@ fn quota(survey: &Survey<'_>, knowledge: &Knowledge, findings: &mut Findings) {
             && size.0 / QUOTA_SHARE_PERCENT >= quota.0 / 100
         {
             findings.refuse(
-                "quota-room",
+                PlanRule::QuotaRoom,
                 Some(member.view),
                 Words {
                     seen: format!(
@@ -545,13 +551,13 @@ fn equal_data(survey: &Survey<'_>, findings: &mut Findings) {
     }
     if hashes.iter().all(|(_, hash)| hash.hash == first.hash) {
         if hashes.len() == survey.members.len() {
-            findings.pass("data-equal", format!("HashKV at revision {} equal on all members", first.revision));
+            findings.pass(PlanRule::DataEqual, format!("HashKV at revision {} equal on all members", first.revision));
         }
         return;
     }
     let each: Vec<String> = hashes.iter().map(|(view, hash)| format!("{} {:08x}", view.name, hash.hash)).collect();
     findings.refuse(
-        "data-equal",
+        PlanRule::DataEqual,
         None,
         Words {
             seen: format!("HashKV at revision {} differs: {}", first.revision, each.join(", ")),

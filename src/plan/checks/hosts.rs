@@ -9,6 +9,7 @@ use crate::plan::checks::findings::{Findings, Words, whom};
 use crate::plan::checks::{advice, architecture, declared, packages, restart, service};
 use crate::plan::layout;
 use crate::plan::path::target::Way;
+use crate::plan::rules::PlanRule;
 use crate::plan::steps::settings;
 use crate::plan::survey::{Standing, Survey, Surveyed};
 use crate::settings::{is_as_declared, line_to_write, live};
@@ -44,7 +45,7 @@ pub fn check(cluster: &Cluster, survey: &Survey<'_>, way: &Way, knowledge: &Know
         |member: &&Surveyed<'_>| member.facts().is_some_and(|facts| facts.binary.version.as_ref() != Some(&way.to));
     packages::warn_package_owned(survey.members.iter().filter(is_replaced), findings);
     if findings.refusals.len() == before {
-        findings.pass("hosts-ready", "units or processes found, certificates hold");
+        findings.pass(PlanRule::HostsReady, "units or processes found, certificates hold");
     }
 }
 
@@ -81,13 +82,13 @@ fn beside_the_binary(cluster: &Cluster, member: &Surveyed<'_>, findings: &mut Fi
     if let Some(target) = &facts.binary.link_target {
         let new = layout::staged(&cluster.runtime, declared, "etcd");
         let text = format!("{path} is a link to {target}: it will lead to {new}, and {target} stays as it is");
-        findings.warn("binary-link", Some(&member.view.name), text, None);
+        findings.warn(PlanRule::BinaryLink, Some(&member.view.name), text, None);
     } else if folder.contains(&present.to_string()) {
         let text = format!(
             "the new binary goes to {file}, where the old one is: a folder that is named for {present}. To have one named for {declared}, let \
              the unit start it from there first"
         );
-        findings.warn("binary-folder", Some(&member.view.name), text, None);
+        findings.warn(PlanRule::BinaryFolder, Some(&member.view.name), text, None);
     }
 }
 
@@ -107,7 +108,7 @@ fn etcdctl_stays(cluster: &Cluster, survey: &Survey<'_>, way: &Way, findings: &m
             whom(&members, "has", "have"),
             cluster.version
         );
-        findings.warn("etcdctl-stays", None, text, None);
+        findings.warn(PlanRule::EtcdctlStays, None, text, None);
     }
 }
 
@@ -128,7 +129,7 @@ fn binary_of_others(member: &Surveyed<'_>, findings: &mut Findings) {
             host.hostname,
             others.join(", ")
         );
-        findings.warn("binary-of-others", Some(&member.view.name), text, None);
+        findings.warn(PlanRule::BinaryOfOthers, Some(&member.view.name), text, None);
     }
 }
 
@@ -142,7 +143,7 @@ fn binary_in_place(member: &Surveyed<'_>, findings: &mut Findings) {
     }
     if facts.binary.unseen {
         findings.refuse(
-            "binary-on-disk",
+            PlanRule::BinaryOnDisk,
             Some(member.view),
             Words {
                 seen: match facts.binary.path.as_str() {
@@ -170,7 +171,7 @@ fn binary_in_place(member: &Surveyed<'_>, findings: &mut Findings) {
         |process| format!("on that host, `cp /proc/{}/exe {}`, with the owner it had", process.pid, facts.binary.path),
     );
     findings.refuse(
-        "binary-on-disk",
+        PlanRule::BinaryOnDisk,
         Some(member.view),
         Words {
             seen: format!("{} runs, and its binary {} is not there", member.view.name, facts.binary.path),
@@ -214,7 +215,7 @@ fn binary(member: &Surveyed<'_>, findings: &mut Findings) {
     };
     if facts.binary.version.is_none() || facts.binary.sha256.is_none() {
         findings.refuse(
-            "member-binary",
+            PlanRule::MemberBinary,
             Some(member.view),
             Words {
                 seen: format!("{} is down, and {} is not there or does not run", member.view.name, facts.binary.path),
@@ -281,7 +282,7 @@ fn options_declared(
             }
         };
         findings.refuse(
-            "settings-as-declared",
+            PlanRule::SettingsAsDeclared,
             Some(member.view),
             Words {
                 seen: format!("{name} is {is} on {}{as_told}", member.view.name),
@@ -295,7 +296,7 @@ fn options_declared(
         && wanted != actual
     {
         findings.refuse(
-            "data-dir-as-declared",
+            PlanRule::DataDirAsDeclared,
             Some(member.view),
             Words {
                 seen: format!("{} keeps its data in {actual}", member.view.name),
@@ -324,7 +325,7 @@ pub fn certificates_hold(view: &MemberView, certificates: &[CertificateFacts], f
     for certificate in certificates {
         if let Some(problem) = &certificate.problem {
             findings.refuse(
-                "certificate-readable",
+                PlanRule::CertificateReadable,
                 Some(view),
                 Words {
                     seen: format!("{} ({}): {problem}", certificate.path, certificate.option),
@@ -336,7 +337,7 @@ pub fn certificates_hold(view: &MemberView, certificates: &[CertificateFacts], f
             );
         } else if !certificate.valid_now {
             findings.refuse(
-                "certificate-valid",
+                PlanRule::CertificateValid,
                 Some(view),
                 Words {
                     seen: format!(

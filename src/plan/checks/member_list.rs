@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::observe::inventory::ListedMember;
 use crate::plan::checks::findings::{Findings, Words};
+use crate::plan::rules::PlanRule;
 use crate::plan::survey::{Standing, Survey, Surveyed};
 use crate::spec::model::Cluster;
 use crate::units::MemberName;
@@ -11,7 +12,7 @@ use crate::units::MemberName;
 pub fn check(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Findings) {
     if !lists_agree(survey) && survey.anybody_serves() {
         findings.refuse(
-            "member-list-agreed",
+            PlanRule::MemberListAgreed,
             None,
             Words {
                 seen: format!("members answer different member lists: {}", lists(survey)),
@@ -33,7 +34,7 @@ pub fn check(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Findings) {
     names(survey, &etcd.members, findings);
     missing(cluster, survey, &etcd.members, findings);
     if findings.refusals.len() == before {
-        findings.pass("member-list-agreed", format!("{} members, all declared, all agree", etcd.members.len()));
+        findings.pass(PlanRule::MemberListAgreed, format!("{} members, all declared, all agree", etcd.members.len()));
     }
 }
 
@@ -66,7 +67,7 @@ fn listed_member(listed: &ListedMember, all: &[ListedMember], survey: &Survey<'_
     let stopped_one = known.is_none() && survey.members.iter().any(is_it);
     if listed.is_learner {
         findings.refuse(
-            "no-learner",
+            PlanRule::NoLearner,
             None,
             Words {
                 seen: if listed.name.is_empty() {
@@ -81,7 +82,7 @@ fn listed_member(listed: &ListedMember, all: &[ListedMember], survey: &Survey<'_
         );
     } else if listed.name.is_empty() {
         findings.refuse(
-            "member-started",
+            PlanRule::MemberStarted,
             None,
             Words {
                 seen: format!("member {} at {urls} was added and has never started", listed.id),
@@ -94,7 +95,7 @@ fn listed_member(listed: &ListedMember, all: &[ListedMember], survey: &Survey<'_
         );
     } else if known.is_none() && !stopped_one && !shares_its_name(listed, all) {
         findings.refuse(
-            "member-declared",
+            PlanRule::MemberDeclared,
             None,
             Words {
                 seen: format!(
@@ -131,7 +132,7 @@ fn duplicates(members: &[ListedMember], findings: &mut Findings) {
     for member in members.iter().filter(|member| !member.name.is_empty()) {
         if !seen.insert(&member.name) {
             findings.refuse(
-                "member-names-unique",
+                PlanRule::MemberNamesUnique,
                 None,
                 Words {
                     seen: format!(
@@ -168,7 +169,7 @@ fn names(survey: &Survey<'_>, members: &[ListedMember], findings: &mut Findings)
             format!("label the block \"{own}\", or correct its address")
         };
         findings.refuse(
-            "member-named",
+            PlanRule::MemberNamed,
             Some(view),
             Words {
                 seen: format!("the member that the spec calls {} is {own} ({}) to etcd", view.name, listed.id),
@@ -193,7 +194,7 @@ fn missing(cluster: &Cluster, survey: &Survey<'_>, members: &[ListedMember], fin
         let is_listed = surveyed.entry_in(members).is_some();
         if !is_listed && matches!(surveyed.standing, Standing::Stopped { .. } | Standing::Serving { .. }) {
             findings.refuse(
-                "member-listed",
+                PlanRule::MemberListed,
                 Some(surveyed.view),
                 Words {
                     seen: format!("{} is not in the cluster's member list", declared.name),

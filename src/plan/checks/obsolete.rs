@@ -11,6 +11,7 @@ use crate::knowledge::{FlagState, Knowledge};
 use crate::observe::inventory::{Inventory, MemberFacts, OptionFact, OptionSource};
 use crate::plan::checks::options;
 use crate::plan::model::Note;
+use crate::plan::rules::PlanRule;
 use crate::plan::steps::v2_content;
 use crate::settings::{is_as_declared, live, substitute_value};
 use crate::spec::model::{Cluster, SettingsPolicy};
@@ -52,7 +53,7 @@ pub fn set_aside<'c>(
             successors => format!("After the upgrade, replace it with {}", successors.join(" and ")),
         };
         let text = format!("{option} = \"{value}\" in `settings` is obsolete in etcd {version} and is ignored. {fix}");
-        warnings.push(Note { rule: "settings-obsolete".to_owned(), member: None, text, source: None });
+        warnings.push(Note { rule: PlanRule::SettingsObsolete.name().to_owned(), member: None, text, source: None });
     }
     (current, warnings)
 }

@@ -10,6 +10,7 @@ use crate::plan::checks::config_keys;
 use crate::plan::checks::declared::wrong_values;
 use crate::plan::checks::findings::{Findings, Words, whom};
 use crate::plan::path::target::Way;
+use crate::plan::rules::{FactRule, PlanRule};
 use crate::plan::steps::settings;
 use crate::plan::steps::upgrade;
 use crate::plan::survey::Surveyed;
@@ -48,9 +49,12 @@ pub fn check(cluster: &Cluster, way: &Way, members: &[Surveyed<'_>], knowledge: 
         }
     }
     if findings.refusals.len() == before && options > 0 {
-        findings.pass("options-accepted", format!("{options} options of all members are known to {}", way.to));
+        findings.pass(FactRule::OptionsAccepted, format!("{options} options of all members are known to {}", way.to));
         if members.iter().any(|member| upgrade::is_to_change(member, way)) {
-            findings.later("options-accepted", format!("the flag parser of {} is asked before the first stop", way.to));
+            findings.later(
+                FactRule::OptionsAccepted,
+                format!("the flag parser of {} is asked before the first stop", way.to),
+            );
         }
     }
 }
@@ -75,7 +79,7 @@ fn check_member(
     if let Some(change) = rewritten.and_then(|rewrite| rewrite.change.as_ref()) {
         let files: Vec<&str> = change.files.iter().map(|file| file.path.as_str()).collect();
         let text = format!("{} of {} is changed in its step, which shows how", files.join(" and "), member.view.name);
-        findings.pass("settings-rewritten", text);
+        findings.pass(PlanRule::SettingsRewritten, text);
     }
     for rule in knowledge.config_rules(&way.to) {
         let broken = violations((cluster, way, knowledge), rule, member, &at_start);
@@ -101,7 +105,7 @@ pub fn check_file(member: &Surveyed<'_>, back_to: &Version, knowledge: &Knowledg
         let ConfigRuleKind::ConfigKeyType { keys, yaml_type } = &rule.rule else { continue };
         for (key, is) in config_types(&facts, keys, *yaml_type) {
             findings.refuse(
-                &rule.fact.name,
+                &rule.fact,
                 Some(member.view),
                 Words {
                     seen: of_type(key, is, member),
@@ -176,7 +180,7 @@ fn flag(
     };
     match option.source {
         OptionSource::Argument => findings.refuse(
-            "option-removed",
+            PlanRule::OptionRemoved,
             Some(member.view),
             Words {
                 seen: format!("--{} is set {place}", option.name),
@@ -187,7 +191,7 @@ fn flag(
         ),
         OptionSource::Environment | OptionSource::ConfigFile { .. } if known_today && unguarded.is_some() => {
             findings.refuse(
-                "option-that-guards",
+                PlanRule::OptionThatGuards,
                 Some(member.view),
                 Words {
                     seen: format!("{} is set {place}", option.name),
@@ -202,7 +206,7 @@ fn flag(
             );
         }
         OptionSource::Environment | OptionSource::ConfigFile { .. } if known_today => findings.warn(
-            "option-without-effect",
+            PlanRule::OptionWithoutEffect,
             Some(&member.view.name),
             format!(
                 "{} is set {place}; {} does not know it{since} and ignores it without a word: {instead}{advice}{stays}",
@@ -307,7 +311,7 @@ fn report(
     let source = fact.sources.first().map(ToString::to_string);
     match rule.effect {
         Effect::Exits | Effect::RefusesConnections => findings.refuse(
-            &fact.name,
+            fact,
             Some(member.view),
             Words {
                 seen: broken.to_owned(),
@@ -326,7 +330,7 @@ fn report(
         ),
         // What holds for the running version as well is nothing that the rung brings.
         Effect::TakesAnother | Effect::Warns if !rule.versions.contains(&way.from) => {
-            findings.warn(&fact.name, Some(&member.view.name), format!("{broken}. {}", fact.what), source.as_deref());
+            findings.warn(fact, Some(&member.view.name), format!("{broken}. {}", fact.what), source.as_deref());
         }
         Effect::TakesAnother | Effect::Warns => {}
     }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::observe::inventory::{OwningPackage, PackageManager};
 use crate::plan::checks::findings::{Findings, whom};
+use crate::plan::rules::PlanRule;
 use crate::plan::survey::Surveyed;
 use crate::units::MemberName;
 
@@ -21,7 +22,7 @@ pub fn warn_package_owned<'s, 'a: 's>(members: impl Iterator<Item = &'s Surveyed
              older etcd cannot start in an upgraded cluster. To prevent that, {protection}",
             whom(&names, "runs", "run"),
         );
-        findings.warn("binary-of-package", None, text, None);
+        findings.warn(PlanRule::BinaryOfPackage, None, text, None);
     }
 }
 

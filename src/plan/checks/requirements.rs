@@ -41,7 +41,7 @@ pub fn check(
                 if is_authentication_on(survey) {
                     let text =
                         format!("by users = \"frozen\" in the `rollout` block, this holds: {}", requirement.fact.what);
-                    findings.warn(&requirement.fact.name, None, text, None);
+                    findings.warn(&requirement.fact, None, text, None);
                 }
             }
             _ => one(requirement, way, survey, findings),
@@ -172,7 +172,7 @@ fn v2_keys_out_of_sight(
             fix,
         };
         let source = requirement.fact.sources.first().map(ToString::to_string);
-        findings.refuse(&requirement.fact.name, None, words, source.as_deref());
+        findings.refuse(&requirement.fact, None, words, source.as_deref());
         return;
     }
     let holds = |member: &&Surveyed<'_>| {
@@ -190,7 +190,7 @@ fn v2_keys_out_of_sight(
             names.join(", "),
             fact.what,
         );
-        findings.warn(&fact.name, None, text, fact.sources.first().map(ToString::to_string).as_deref());
+        findings.warn(fact, None, text, fact.sources.first().map(ToString::to_string).as_deref());
     }
 }
 
@@ -206,7 +206,7 @@ fn v2_users_set(
     if is_declared_off && cluster.rollout.settings == SettingsPolicy::Rewrite {
         let seen = format!("{keys} keys of the v2 API, and `settings` declares {option} = \"false\"");
         let fix = format!("take {option} out of `settings`: quorate then sets it with the new binary");
-        findings.refuse(&requirement.fact.name, None, Words { seen, must: requirement.fact.what.clone(), fix }, None);
+        findings.refuse(&requirement.fact, None, Words { seen, must: requirement.fact.what.clone(), fix }, None);
         return;
     }
     let is_on = |facts: &MemberFacts| facts.option(option).is_some_and(|set| set.value != "false");
@@ -243,7 +243,7 @@ fn broken(requirement: &Requirement, member: Option<&Surveyed<'_>>, seen: String
     let source = fact.sources.first().map(ToString::to_string);
     match requirement.severity {
         Severity::Refuse => findings.refuse(
-            &fact.name,
+            fact,
             member.map(|member| member.view),
             Words {
                 seen,
@@ -253,7 +253,7 @@ fn broken(requirement: &Requirement, member: Option<&Surveyed<'_>>, seen: String
             source.as_deref(),
         ),
         Severity::Warn => findings.warn(
-            &fact.name,
+            fact,
             member.map(|member| &member.view.name),
             format!("{seen}. {}", fact.what),
             source.as_deref(),
@@ -273,7 +273,7 @@ fn hazard_of(hazard: &Hazard, (knowledge, way): (&Knowledge, &Way), survey: &Sur
             if !names.is_empty() {
                 let seen = format!("nothing was ever written through the v3 API ({})", names.join(", "));
                 let fix = fact.fix.clone().unwrap_or_else(|| "see the source".to_owned());
-                findings.refuse(&fact.name, None, Words { seen, must: fact.what.clone(), fix }, source.as_deref());
+                findings.refuse(fact, None, Words { seen, must: fact.what.clone(), fix }, source.as_deref());
             }
         }
         HazardKind::V2EntriesInWal { .. } | HazardKind::LogBeginsIn { .. } => match &hazard.cure {
@@ -282,7 +282,7 @@ fn hazard_of(hazard: &Hazard, (knowledge, way): (&Knowledge, &Way), survey: &Sur
                 raft_snapshots::check(hazard, snapshot_count_option, (knowledge, way), survey, findings);
             }
             Cure::V3WriteOnOldVersion | Cure::PatchFirst { .. } | Cure::Abstain => findings.refuse(
-                &fact.name,
+                fact,
                 None,
                 Words {
                     seen: "whether the WALs of the members hold what the new version cannot read is not known"
@@ -296,7 +296,7 @@ fn hazard_of(hazard: &Hazard, (knowledge, way): (&Knowledge, &Way), survey: &Sur
         HazardKind::NewRaftEntry { option } => {
             for member in &survey.members {
                 if member.facts().and_then(|facts| facts.option(option)).is_some_and(|set| set.value != "false") {
-                    findings.warn(&fact.name, Some(&member.view.name), fact.what.clone(), source.as_deref());
+                    findings.warn(fact, Some(&member.view.name), fact.what.clone(), source.as_deref());
                 }
             }
         }
@@ -329,5 +329,5 @@ fn silent_change(change: &Change, survey: &Survey<'_>, findings: &mut Findings) 
     }
     let whom = if names.len() == survey.members.len() { "all members".to_owned() } else { names.join(", ") };
     let source = change.fact.sources.first().map(ToString::to_string);
-    findings.warn(&change.fact.name, None, format!("{} ({whom})", change.fact.what), source.as_deref());
+    findings.warn(&change.fact, None, format!("{} ({whom})", change.fact.what), source.as_deref());
 }

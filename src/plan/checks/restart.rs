@@ -2,6 +2,7 @@
 
 use crate::observe::inventory::{DeniedFile, MemberFacts, OptionFact, Permission};
 use crate::plan::checks::findings::{Findings, Words};
+use crate::plan::rules::PlanRule;
 use crate::plan::survey::Surveyed;
 
 /// Checks one that is to be stopped and started.
@@ -44,7 +45,7 @@ fn other_data_by_config_file(facts: &MemberFacts) -> Option<String> {
 
 fn refuse_other_data(member: &Surveyed<'_>, seen: &str, findings: &mut Findings) {
     findings.refuse(
-        "data-at-next-start",
+        PlanRule::DataAtNextStart,
         Some(member.view),
         Words {
             seen: format!("{} {seen}: its configuration was changed since it was started", member.view.name),
@@ -64,7 +65,7 @@ fn refuse_denied(member: &Surveyed<'_>, file: &DeniedFile, findings: &mut Findin
         Permission::Run => "run",
     };
     findings.refuse(
-        "start-permitted",
+        PlanRule::StartPermitted,
         Some(member.view),
         Words {
             seen: format!(
@@ -96,6 +97,6 @@ fn warn_of_changes(member: &Surveyed<'_>, facts: &MemberFacts, findings: &mut Fi
         format!("its configuration was changed since it was started: the restart brings {brings} and drops {drops}")
     });
     for text in [by_other, in_file, in_options].into_iter().flatten() {
-        findings.warn("next-start", Some(name), text, None);
+        findings.warn(PlanRule::NextStart, Some(name), text, None);
     }
 }

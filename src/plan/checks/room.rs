@@ -10,6 +10,7 @@ use crate::plan::checks::hosts::{rollback_point_size, takes_rollback_points};
 use crate::plan::model::{BackupAction, BinaryChange};
 use crate::plan::path::target;
 use crate::plan::path::target::Way;
+use crate::plan::rules::PlanRule;
 use crate::plan::steps::backup;
 use crate::plan::survey::{Survey, Surveyed};
 use crate::runtime::FIRST_LOG;
@@ -22,7 +23,7 @@ pub const HEADROOM: Bytes = Bytes::mebi(64);
 /// Something that will take room on a host.
 struct Claim<'a> {
     member: &'a Surveyed<'a>,
-    rule: &'static str,
+    rule: PlanRule,
     /// Where it is put, as in "the file system of …".
     place: String,
     /// What it is, as in "16 MB for …".
@@ -92,7 +93,7 @@ pub fn check_here(input: &Input<'_>, survey: &Survey<'_>, action: &BackupAction,
         });
         let each = each.collect::<Vec<_>>().join(", ");
         findings.refuse(
-            "disk-here",
+            PlanRule::DiskHere,
             None,
             Words {
                 seen: format!("{free} free on this machine, where quorate runs"),
@@ -134,7 +135,7 @@ pub fn check_restore(
         let Some(data) = member.facts().map(|facts| &facts.data_dir) else { continue };
         claims.push(Claim {
             member,
-            rule: "room-for-restore",
+            rule: PlanRule::RoomForRestore,
             place: data.path.clone(),
             purpose: "the backup, what is restored of it, and etcd's first log".to_owned(),
             size: beside,
@@ -163,7 +164,7 @@ fn store_writable(input: &Input<'_>, member: &Surveyed<'_>, findings: &mut Findi
         must: "releases are staged, and old binaries kept, in a folder of their own on each host".to_owned(),
         fix,
     };
-    findings.refuse("store-writable", Some(member.view), words, None);
+    findings.refuse(PlanRule::StoreWritable, Some(member.view), words, None);
 }
 
 fn binary_replaceable(member: &Surveyed<'_>, findings: &mut Findings) {
@@ -179,7 +180,7 @@ fn binary_replaceable(member: &Surveyed<'_>, findings: &mut Findings) {
             if may_lack_rights { as_root } else { "" }
         ),
     };
-    findings.refuse("binary-replaceable", Some(member.view), words, None);
+    findings.refuse(PlanRule::BinaryReplaceable, Some(member.view), words, None);
 }
 
 /// The release that is staged, and the old binary that is kept: once for all members that share a folder on a host.
@@ -195,7 +196,7 @@ fn store<'a>(
     }
     claims.push(Claim {
         member,
-        rule: "disk-store",
+        rule: PlanRule::DiskStore,
         place: input.cluster.runtime.store(),
         purpose: "releases that are staged and kept".to_owned(),
         size: Bytes(release_size.0.saturating_mul(2)),
@@ -210,7 +211,7 @@ fn beside_the_binary<'a>(member: &'a Surveyed<'a>, release_size: Bytes, claims: 
     };
     claims.push(Claim {
         member,
-        rule: "disk-binary",
+        rule: PlanRule::DiskBinary,
         place: binary.path.clone(),
         purpose: format!("the new binary beside {}", binary.path),
         size: release_size,
@@ -229,7 +230,7 @@ fn rollback_point<'a>(member: &'a Surveyed<'a>, claims: &mut Vec<Claim<'a>>) {
     if let Some((wal, size, room)) = wal {
         claims.push(Claim {
             member,
-            rule: "disk-rollback-point",
+            rule: PlanRule::DiskRollbackPoint,
             place: wal.clone(),
             purpose: format!("a copy of {wal} ({size}, with some room)"),
             size: with_growth(size),
@@ -248,7 +249,7 @@ fn rollback_point<'a>(member: &'a Surveyed<'a>, claims: &mut Vec<Claim<'a>>) {
     }
     claims.push(Claim {
         member,
-        rule: "disk-rollback-point",
+        rule: PlanRule::DiskRollbackPoint,
         place,
         purpose: format!("a copy of {} ({size}, with some room)", facts.data_dir.path),
         size: with_growth(size),
@@ -263,7 +264,7 @@ fn first_start<'a>(member: &'a Surveyed<'a>, claims: &mut Vec<Claim<'a>>) {
     let Some(data) = data.filter(|data| data.device.is_some()) else { return };
     claims.push(Claim {
         member,
-        rule: "disk-data",
+        rule: PlanRule::DiskData,
         place: data.path.clone(),
         purpose: format!("etcd's first log in {}", data.path),
         size: FIRST_LOG,
@@ -277,7 +278,7 @@ fn next_start<'a>(member: &'a Surveyed<'a>, claims: &mut Vec<Claim<'a>>) {
     let Some(data) = member.facts().map(|facts| &facts.data_dir) else { return };
     claims.push(Claim {
         member,
-        rule: "disk-data",
+        rule: PlanRule::DiskData,
         place: data.path.clone(),
         purpose: format!("the next start in {}", data.path),
         size: Bytes(0),
@@ -297,7 +298,7 @@ fn backup_scratch<'a>(input: &Input<'_>, survey: &'a Survey<'a>, claims: &mut Ve
     let all = rollback_point_size(facts);
     claims.push(Claim {
         member,
-        rule: "disk-backup",
+        rule: PlanRule::DiskBackup,
         place: "/var/tmp".to_owned(),
         purpose: "the v2 backup until it is pulled".to_owned(),
         size: Bytes(all.0.saturating_sub(data.db_size.unwrap_or_default().0)),
@@ -330,8 +331,10 @@ fn hold(claims: Vec<Claim<'_>>, findings: &mut Findings) {
         }
     }
     if let Some((free, needed)) = tightest.filter(|_| findings.refusals.len() == before) {
-        findings
-            .pass("disk-room", format!("disks have room: where it is least, {needed} are needed and {free} are free"));
+        findings.pass(
+            PlanRule::DiskRoom,
+            format!("disks have room: where it is least, {needed} are needed and {free} are free"),
+        );
     }
 }
 
@@ -341,7 +344,7 @@ fn needed(claims: &[&Claim<'_>]) -> Bytes {
 
 fn refuse(claims: &[&Claim<'_>], free: Bytes, needed: Bytes, findings: &mut Findings) {
     let Some(first) = claims.first() else { return };
-    let rule = if claims.len() == 1 { first.rule } else { "disk-room" };
+    let rule = if claims.len() == 1 { first.rule } else { PlanRule::DiskRoom };
     let mut places: Vec<&str> = claims.iter().map(|claim| claim.place.as_str()).collect();
     places.sort_unstable();
     places.dedup();
@@ -353,13 +356,13 @@ fn refuse(claims: &[&Claim<'_>], free: Bytes, needed: Bytes, findings: &mut Find
         })
         .collect();
     let mut fix = "free some space on that file system".to_owned();
-    if claims.iter().any(|claim| claim.rule == "disk-rollback-point") {
+    if claims.iter().any(|claim| claim.rule == PlanRule::DiskRollbackPoint) {
         fix.push_str(
             "; `quorate clean` may have some to free; or set `rollback_points { enabled = false }` in the spec: then the way back after completion is the \
              backup alone",
         );
     }
-    if claims.iter().any(|claim| claim.rule == "room-for-restore") {
+    if claims.iter().any(|claim| claim.rule == PlanRule::RoomForRestore) {
         fix.push_str("; older folders there that end in .quorate-… may be what takes it (`quorate clean`)");
     }
     findings.refuse(

@@ -6,6 +6,7 @@ use crate::knowledge::Knowledge;
 use crate::observe::inventory::{EtcdProcess, HostFacts, MemberFacts, UnitFacts};
 use crate::observe::settings::SettingsKind;
 use crate::plan::checks::findings::{Findings, Words};
+use crate::plan::rules::PlanRule;
 use crate::plan::survey::{Standing, Surveyed};
 use crate::spec::model::{Cluster, Member, Systemd};
 use crate::units::Span;
@@ -14,7 +15,7 @@ use crate::units::Span;
 pub fn process(member: &Surveyed<'_>, findings: &mut Findings) {
     if let Standing::Serving { facts, running: None, .. } = member.standing {
         findings.refuse(
-            "member-in-folder",
+            PlanRule::MemberInFolder,
             Some(member.view),
             Words {
                 seen: format!("{} answers, and no process of {} runs", member.view.name, facts.binary.path),
@@ -38,7 +39,7 @@ pub fn unit(
     };
     if !host.systemd {
         findings.refuse(
-            "systemd-there",
+            PlanRule::SystemdThere,
             Some(member.view),
             Words {
                 seen: format!("systemd is not what runs {}", host.hostname),
@@ -58,18 +59,18 @@ pub fn unit(
         let (go, are) = if unit.takes_along.len() == 1 { ("goes", "is") } else { ("go", "are") };
         let others = unit.takes_along.join(", ");
         let text = format!("{others} {go} down with {}, and {are} started again after it", unit.name);
-        findings.warn("unit-takes-along", Some(&member.view.name), text, None);
+        findings.warn(PlanRule::UnitTakesAlong, Some(&member.view.name), text, None);
     }
     if let Some(line) = member.facts().and_then(touches_its_binary) {
         let text = format!(
             "{} on {} handles the binary as it starts, and may put the old one back: {line}",
             unit.name, host.hostname
         );
-        findings.warn("unit-leaves-binary", Some(&member.view.name), text, None);
+        findings.warn(PlanRule::UnitLeavesBinary, Some(&member.view.name), text, None);
     }
     if unit.file_state == "disabled" {
         findings.warn(
-            "unit-enabled",
+            PlanRule::UnitEnabled,
             Some(&member.view.name),
             format!(
                 "{} is not enabled on {}: after a reboot of the host the member stays down",
@@ -89,19 +90,19 @@ fn touches_its_binary(facts: &MemberFacts) -> Option<&str> {
 
 /// `declared`: where the spec names the unit.
 fn unit_state(declared: &dyn Fn() -> String, unit: &UnitFacts, member: &Surveyed<'_>, findings: &mut Findings) {
-    let mut refuse = |rule: &str, seen: String, must: &str, fix: String| {
+    let mut refuse = |rule: PlanRule, seen: String, must: &str, fix: String| {
         findings.refuse(rule, Some(member.view), Words { seen, must: must.to_owned(), fix }, None);
     };
     match unit.load_state.as_str() {
         "loaded" => {}
         "masked" => refuse(
-            "unit-loaded",
+            PlanRule::UnitLoaded,
             format!("{} is masked", unit.name),
             "the member's unit can be started",
             format!("`systemctl unmask {}`, if that is meant", unit.name),
         ),
         state if !matches!(member.standing, Standing::Absent { .. }) => refuse(
-            "unit-loaded",
+            PlanRule::UnitLoaded,
             format!("{} is \"{state}\"", unit.name),
             "the member's unit is there and can be read",
             format!("check {}", declared()),
@@ -110,7 +111,7 @@ fn unit_state(declared: &dyn Fn() -> String, unit: &UnitFacts, member: &Surveyed
     }
     if unit.need_daemon_reload {
         refuse(
-            "unit-reloaded",
+            PlanRule::UnitReloaded,
             format!("{} was changed on disk and systemd has not read it again", unit.name),
             "what systemd would start is what is on disk",
             "see what changed, then `systemctl daemon-reload`, and plan again".to_owned(),
@@ -124,7 +125,7 @@ fn unit_state(declared: &dyn Fn() -> String, unit: &UnitFacts, member: &Surveyed
             None => others(member.host()),
         };
         refuse(
-            "member-in-unit",
+            PlanRule::MemberInUnit,
             format!("{} answers, and {} does not run it: {seen}", member.view.name, unit.name),
             "the member is run by the declared unit: stopping the unit stops the member",
             match member.host().filter(|host| host.processes.iter().any(|process| process.in_container)) {
@@ -173,7 +174,7 @@ fn stop_timeout(
     };
     if timeout < fair {
         findings.warn(
-            "stop-timeout",
+            PlanRule::StopTimeout,
             Some(&member.view.name),
             format!(
                 "{} kills etcd {timeout} after it was asked to stop; handing over leadership may take longer. Set \

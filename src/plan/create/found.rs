@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::member::{create_spec, token_of_all};
 use crate::observe::inventory::{HostFacts, MemberView, kept_silent};
 use crate::plan::checks::findings::{Findings, Words, whom};
+use crate::plan::rules::PlanRule;
 use crate::plan::survey::{Standing, Survey, Surveyed};
 use crate::plan::{Creation, Input};
 use crate::runtime::member_args;
@@ -186,7 +187,7 @@ pub fn created_once(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Findi
         return;
     };
     findings.refuse(
-        "created-once",
+        PlanRule::CreatedOnce,
         None,
         Words {
             seen: format!("no member has any data, and {why}"),
@@ -207,7 +208,7 @@ pub fn tell_how_to_begin_anew(input: &Input<'_>, survey: &Survey<'_>, findings: 
     if input.creation != Creation::Started || survey.anybody_serves() {
         return;
     }
-    for refusal in findings.refusals.iter_mut().filter(|refusal| refusal.rule == "member-answers") {
+    for refusal in findings.refusals.iter_mut().filter(|refusal| refusal.is(PlanRule::MemberAnswers)) {
         refusal.fix.push_str(&format!(
             "; where this new cluster has never served anybody, correct the spec, end the processes of its members, move away what \
              was made of them and {}/runs, and apply again",

@@ -6,6 +6,7 @@ use crate::knowledge::Feature;
 use crate::plan::checks::architecture::ARCH_VARIABLE;
 use crate::plan::checks::findings::{Findings, Words};
 use crate::plan::model::CreateAction;
+use crate::plan::rules::PlanRule;
 use crate::plan::survey::{Standing, Survey, Surveyed};
 use crate::plan::{Input, layout};
 use crate::runtime::{CreateSpec, Site, member_args, render_unit};
@@ -48,7 +49,7 @@ pub fn actions(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Findings) 
                 spec,
             }),
             Err(error) => findings.refuse(
-                "member-can-be-made",
+                PlanRule::MemberCanBeMade,
                 surveyed.map(|member| member.view),
                 Words {
                     seen: error.to_string(),
@@ -78,7 +79,7 @@ fn another_build(input: &Input<'_>, surveyed: &Surveyed<'_>, findings: &mut Find
         None => "which does not say that it is etcd".to_owned(),
     };
     findings.refuse(
-        "hosts-empty",
+        PlanRule::HostsEmpty,
         Some(surveyed.view),
         Words {
             seen: format!("there is a {} already, {what}", there.path),

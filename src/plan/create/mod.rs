@@ -13,6 +13,7 @@ use crate::plan::model::{
 };
 use crate::plan::path::releases::pins;
 use crate::plan::path::target;
+use crate::plan::rules::PlanRule;
 use crate::plan::steps::start;
 use crate::plan::steps::upgrade::release_size;
 use crate::plan::summary::estimate;
@@ -45,7 +46,7 @@ fn certificates_fit_urls(cluster: &Cluster, findings: &mut Findings) {
             let Some(misfit) = schemes::misfit(&url, of_peers, &cluster.settings) else { continue };
             let (Misfit::InClear { why, fix } | Misfit::WithoutCertificate { why, fix }) = misfit;
             findings.refuse(
-                "certificates-fit-urls",
+                PlanRule::CertificatesFitUrls,
                 None,
                 Words { seen: format!("member {} is to be at {url}", member.name), must: why, fix },
                 None,
@@ -60,7 +61,7 @@ pub fn plan(input: &Input<'_>, survey: &Survey<'_>, mut findings: Findings) -> R
     created_once(input, survey, &mut findings);
     if !cluster.runtime.is_managed() {
         findings.refuse(
-            "nothing-to-adopt",
+            PlanRule::NothingToAdopt,
             None,
             Words {
                 seen: "no declared host has a unit, a process or a data directory of etcd".to_owned(),
@@ -84,7 +85,7 @@ pub fn plan(input: &Input<'_>, survey: &Survey<'_>, mut findings: Findings) -> R
     }
     for member in survey.members.iter().filter(|member| member.host().is_some_and(|host| host.elsewhere.unfinished)) {
         let text = "there was no time to look for an old member in all folders of its host: see that there is none";
-        findings.warn("hosts-empty", Some(&member.view.name), text.to_owned(), None);
+        findings.warn(PlanRule::HostsEmpty, Some(&member.view.name), text.to_owned(), None);
     }
     let actions = actions(input, survey, &mut findings);
     if !findings.refusals.is_empty() {
@@ -116,7 +117,7 @@ pub fn disks_mounted(survey: &Survey<'_>, findings: &mut Findings) {
         };
         let Some((data, place)) = data.and_then(|data| Some((data, data.unmounted.as_ref()?))) else { continue };
         findings.refuse(
-            "data-disk-mounted",
+            PlanRule::DataDiskMounted,
             Some(member.view),
             Words {
                 seen: format!(

@@ -12,6 +12,7 @@ use crate::plan::checks::hosts::rollback_point_size;
 use crate::plan::checks::requirements::applies;
 use crate::plan::model::{Check, Foreseen, Plan, Refusal};
 use crate::plan::path::{descent, target};
+use crate::plan::rules::PlanRule;
 use crate::plan::steps::settings;
 use crate::plan::steps::v2_content::Restart;
 use crate::plan::steps::{upgrade, v2_content};
@@ -170,7 +171,9 @@ pub fn plan(input: &Input<'_>, legs: &[Version]) -> Result<Plan, Vec<Refusal>> {
                 Some(plan) => foresee(plan, next),
             },
             // Whatever else is wrong now: what would be wrong later is told when it is mended.
-            Err(why) if place == 0 && why.iter().any(|refusal| refusal.rule != "release-available") => return Err(why),
+            Err(why) if place == 0 && why.iter().any(|refusal| !refusal.is(PlanRule::ReleaseAvailable)) => {
+                return Err(why);
+            }
             Err(why) => {
                 // What stands in the way of one rung, and would of the next ones as well, is told for the first.
                 let is_new = |new: &Refusal| told.insert((new.rule.clone(), new.member.clone(), new.seen.clone()));
@@ -214,7 +217,7 @@ fn knows(input: &Input<'_>, option: &str) -> bool {
 
 /// What is said of a later rung names it; where a release on the way cannot be had, so does what can be named in its place.
 fn on_the_way(refusal: Refusal, legs: &[Version], place: usize, input: &Input<'_>) -> Refusal {
-    if refusal.rule == "release-available" {
+    if refusal.is(PlanRule::ReleaseAvailable) {
         let Some(between) = legs.get(place).filter(|_| place + 1 < legs.len()) else { return refusal };
         let minor = between.minor();
         let mut running = input.inventory.members.iter().filter_map(|view| view.etcd.known());
@@ -229,7 +232,7 @@ fn on_the_way(refusal: Refusal, legs: &[Version], place: usize, input: &Input<'_
         };
         return Refusal { fix, ..refusal };
     }
-    if refusal.rule == "release-known" && place + 1 < legs.len() {
+    if refusal.is(PlanRule::ReleaseKnown) && place + 1 < legs.len() {
         let minor = legs[place].minor();
         let fix = format!("name another release of {minor} in `via`, or none: then the latest good one is taken");
         return Refusal { seen: format!("on the way: {}", refusal.seen), fix, ..refusal };

@@ -14,6 +14,7 @@ use crate::plan::checks::findings::{Findings, Words, whom};
 use crate::plan::checks::requirements;
 use crate::plan::path::no_way_down;
 use crate::plan::path::target::{Direction, Way, runs, who_runs_what};
+use crate::plan::rules::PlanRule;
 use crate::plan::steps::settings;
 use crate::plan::survey::{Standing, Survey, Surveyed};
 use crate::spec::model::Cluster;
@@ -79,7 +80,7 @@ pub fn way(to: &Version, live: Minor, rung: &Rung, survey: &Survey<'_>, findings
 fn told_elsewhere(to: &Version, live: Minor, told: Option<Minor>, findings: &mut Findings) {
     let Some(told) = told.filter(|told| *told != to.minor() && *told != live) else { return };
     findings.refuse(
-        "downgrade-under-way",
+        PlanRule::DowngradeUnderWay,
         None,
         Words {
             seen: format!("etcd was told to go down to {told}; the cluster is at {live}, {to} is declared"),
@@ -100,7 +101,7 @@ pub fn about_to_move(live: Minor, rung: &Rung, survey: &Survey<'_>) -> bool {
 
 fn refuse_about_to_move(to: &Version, live: Minor, rung: &Rung, survey: &Survey<'_>, findings: &mut Findings) {
     findings.refuse(
-        "cluster-version-about-to-move",
+        PlanRule::ClusterVersionAboutToMove,
         None,
         Words {
             seen: format!("{to} is declared; the cluster version is {live} still ({})", who_runs_what(survey)),
@@ -123,7 +124,7 @@ fn stays_between(member: &Surveyed<'_>, live: Minor, rung: &Rung, findings: &mut
     let name = &member.view.name;
     if !is_down && !is_between {
         findings.refuse(
-            "members-near-cluster-version",
+            PlanRule::MembersNearClusterVersion,
             Some(member.view),
             Words {
                 seen: format!("{name} runs {release}; the cluster goes from {} to {}", rung.to, rung.from),
@@ -139,7 +140,7 @@ fn stays_between(member: &Surveyed<'_>, live: Minor, rung: &Rung, findings: &mut
         let path = member.facts().map_or("its binary", |facts| facts.binary.path.as_str());
         let wanted = if is_between { rung.to } else { live };
         findings.refuse(
-            "binary-on-disk",
+            PlanRule::BinaryOnDisk,
             Some(member.view),
             Words {
                 seen: format!("{name} is down, and the file {path} is {release}; the cluster is at {live}"),
@@ -169,7 +170,7 @@ fn not_newer(to: &Version, survey: &Survey<'_>, findings: &mut Findings) {
     let Some(newest) = newer.iter().map(|(_, etcd)| &etcd.server_version).max() else { return };
     let names: Vec<MemberName> = newer.iter().map(|(view, _)| view.name.clone()).collect();
     findings.refuse(
-        "no-step-down",
+        PlanRule::NoStepDown,
         if let [(view, _)] = newer.as_slice() { Some(*view) } else { None },
         Words {
             seen: format!("{} at {newest} already; {to} is declared", whom(&names, "is", "are")),
@@ -199,10 +200,10 @@ pub fn check(
         Some(option) => format!("members of {} that are started with {option} join a {} cluster", rung.from, rung.to),
         None => format!("etcd itself takes a {} cluster down to {}", rung.to, rung.from),
     };
-    findings.pass("way-down-known", format!("{how}; nothing is lost"));
+    findings.pass(PlanRule::WayDownKnown, format!("{how}; nothing is lost"));
     if let Some(least) = downgrade.old_at_least.as_ref().filter(|least| way.to < **least) {
         findings.refuse(
-            &downgrade.fact.name,
+            &downgrade.fact,
             None,
             Words {
                 seen: format!("{} is declared", way.to),
@@ -236,7 +237,7 @@ fn will_bear(
     let mut by_word = Vec::new();
     let mut refuse = |member: Option<&MemberView>, names: &[MemberName], fix: String| {
         findings.refuse(
-            &downgrade.fact.name,
+            &downgrade.fact,
             member,
             Words {
                 seen: format!("{} the option {option}", whom(names, "lacks", "lack")),

@@ -3,6 +3,7 @@
 use crate::knowledge::Knowledge;
 use crate::plan::checks::findings::{Findings, Words};
 use crate::plan::path::target::who_runs_what;
+use crate::plan::rules::PlanRule;
 use crate::plan::survey::Survey;
 use crate::spec::model::Cluster;
 use crate::units::{Minor, Version};
@@ -23,7 +24,7 @@ pub fn refuse(cluster: &Cluster, live: Minor, (survey, knowledge): (&Survey<'_>,
     let rung = knowledge.rungs().iter().find(|rung| rung.from == to.minor());
     let source = rung.and_then(|rung| rung.rollback.fact.sources.first());
     findings.refuse(
-        "no-step-down",
+        PlanRule::NoStepDown,
         None,
         Words {
             seen: format!("{to} is declared; the cluster is at {live} ({})", who_runs_what(survey)),

@@ -9,6 +9,7 @@ use crate::plan::checks::findings::{Findings, Words};
 use crate::plan::model::{Action, Plan, Refusal, ReleasePin};
 use crate::plan::path::climb;
 use crate::plan::path::target::Way;
+use crate::plan::rules::PlanRule;
 use crate::plan::steps::{backup, repair};
 use crate::plan::survey::{Survey, Surveyed};
 use crate::spec::model::{Cluster, ReleaseSource, Verify};
@@ -49,7 +50,7 @@ pub fn pins<'a>(input: &Input<'a>, survey: &Survey<'_>, findings: &mut Findings)
                 found.insert(arch.to_owned(), pin);
             }
             None => findings.refuse(
-                "release-available",
+                PlanRule::ReleaseAvailable,
                 None,
                 Words {
                     seen: why_missing(input, &input.cluster.version, arch),
@@ -96,7 +97,7 @@ pub fn tools_at_hand(input: &Input<'_>, survey: &Survey<'_>, way: &Way, findings
         return;
     }
     findings.refuse(
-        "release-available",
+        PlanRule::ReleaseAvailable,
         None,
         Words {
             seen: why_missing(input, tools, arch),
@@ -138,7 +139,7 @@ pub(crate) fn pin_test_restore_releases(input: &Input<'_>, plan: &mut Plan, arch
                     where_to_put_it(input)
                 ),
             };
-            findings.refuse("release-available", None, words, None);
+            findings.refuse(PlanRule::ReleaseAvailable, None, words, None);
             continue;
         };
         if pin.checked == "first-use" {
@@ -153,7 +154,7 @@ pub(crate) fn pin_test_restore_releases(input: &Input<'_>, plan: &mut Plan, arch
 fn warn_first_use(pin: &ReleasePin, findings: &mut Findings) {
     let digest = pin.archive_sha256.map_or_else(|| "…".to_owned(), |digest| digest.to_string());
     findings.warn(
-        "release-checksum",
+        PlanRule::ReleaseChecksum,
         None,
         format!(
             "nothing vouches for the checksum of {} ({}): it is trusted as first seen, and pinned in this plan. Pin it in \

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use crate::knowledge::{Knowledge, ReleaseStanding, Rung};
 use crate::plan::checks::findings::{Findings, Words};
 use crate::plan::path::{descent, no_way_down};
+use crate::plan::rules::PlanRule;
 use crate::plan::steps::settings;
 use crate::plan::survey::{Standing, Survey, Surveyed};
 use crate::spec::model::{Cluster, PreReleases, SettingsPolicy};
@@ -165,21 +166,21 @@ pub fn known_release(cluster: &Cluster, knowledge: &Knowledge, findings: &mut Fi
     let version = &cluster.version;
     let mut refuse = |seen: String, fix: String, source: Option<String>| {
         let must = "the declared version is a release that is known to be good".to_owned();
-        findings.refuse("release-known", None, Words { seen, must, fix }, source.as_deref());
+        findings.refuse(PlanRule::ReleaseKnown, None, Words { seen, must, fix }, source.as_deref());
     };
     match knowledge.standing(version) {
         ReleaseStanding::Latest => {
-            findings.pass("release-known", format!("{version} is the latest known patch of its minor"))
+            findings.pass(PlanRule::ReleaseKnown, format!("{version} is the latest known patch of its minor"))
         }
         ReleaseStanding::Older { latest, mentions } => {
             let mut text = format!("{version} is not the latest patch of its minor: {latest} is");
             for defect in mentions {
                 text.push_str(&format!(". {}", defect.fact.what.trim_end_matches('.')));
             }
-            findings.warn("release-known", None, text, None);
+            findings.warn(PlanRule::ReleaseKnown, None, text, None);
         }
         ReleaseStanding::NewerPatch { latest } => findings.warn(
-            "release-known",
+            PlanRule::ReleaseKnown,
             None,
             format!("{version} is newer than {latest}, the latest patch that this quorate knows of"),
             None,
@@ -209,7 +210,7 @@ pub fn known_release(cluster: &Cluster, knowledge: &Knowledge, findings: &mut Fi
             match cluster.rollout.pre_releases {
                 PreReleases::Allow => {
                     let text = format!("{seen}: what it writes may not be readable by the release");
-                    findings.warn("release-known", None, text, None);
+                    findings.warn(PlanRule::ReleaseKnown, None, text, None);
                 }
                 PreReleases::Refuse => refuse(
                     seen,
@@ -232,7 +233,7 @@ fn refuse_cluster_version(survey: &Survey<'_>, seen: String, findings: &mut Find
         })
         .collect();
     findings.refuse(
-        "cluster-version-decided",
+        PlanRule::ClusterVersionDecided,
         None,
         Words {
             seen: format!("{seen} ({})", answers.join(", ")),
@@ -256,7 +257,7 @@ fn refuse_many_rungs(to: &Version, live: Minor, next: Option<Minor>, survey: &Su
         None => format!("use a knowledge folder that has the rungs from {live} on"),
     };
     findings.refuse(
-        "one-minor-at-a-time",
+        PlanRule::OneMinorAtATime,
         None,
         Words {
             seen: format!("{to} is declared; the cluster is at {live} ({})", who_runs_what(survey)),
@@ -297,7 +298,7 @@ fn stays_on_the_way(member: &Surveyed<'_>, to: &Version, live: Minor, knowledge:
         && version.minor() != to.minor()
     {
         findings.refuse(
-            "binary-on-disk",
+            PlanRule::BinaryOnDisk,
             Some(member.view),
             Words {
                 seen: format!(
@@ -319,7 +320,7 @@ fn stays_on_the_way(member: &Surveyed<'_>, to: &Version, live: Minor, knowledge:
     let runs = &etcd.server_version;
     if runs.minor() != live && runs.minor() != to.minor() {
         findings.refuse(
-            "members-near-cluster-version",
+            PlanRule::MembersNearClusterVersion,
             Some(member.view),
             Words {
                 seen: format!("{} runs {runs}; the cluster is at {live}, {to} is declared", member.view.name),
@@ -355,7 +356,7 @@ fn not_newer(survey: &Survey<'_>, to: &Version, live: Minor, findings: &mut Find
     };
     let each: Vec<_> = newer.iter().map(|(view, etcd)| format!("{} runs {}", view.name, etcd.server_version)).collect();
     findings.refuse(
-        "no-step-down",
+        PlanRule::NoStepDown,
         if let [(view, _)] = newer.as_slice() { Some(*view) } else { None },
         Words {
             seen: format!("{} already; {to} is declared", each.join(", ")),

@@ -6,6 +6,7 @@ use crate::observe::inventory::{ListedMember, MemberFacts};
 use crate::plan::checks::findings::{Findings, Words};
 use crate::plan::model::{BinaryChange, CreateAction, ReleasePin, RestoreMember};
 use crate::plan::restore::RestoreInput;
+use crate::plan::rules::PlanRule;
 use crate::plan::survey::{Standing, Survey, Surveyed};
 use crate::plan::{Input, create, layout};
 use crate::spec::model::{Cluster, Runtime};
@@ -17,7 +18,7 @@ pub(super) fn to_make(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Fin
     for member in &survey.members {
         match member.standing {
             Standing::HostUnknown { why } => findings.refuse(
-                "host-reachable",
+                PlanRule::HostReachable,
                 Some(member.view),
                 Words {
                     seen: why.to_owned(),
@@ -32,7 +33,7 @@ pub(super) fn to_make(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Fin
                     let seen =
                         if left.is_empty() { "nothing of this member is there".to_owned() } else { left.join(", ") };
                     findings.refuse(
-                        "member-found",
+                        PlanRule::MemberFound,
                         Some(member.view),
                         Words {
                             seen,
@@ -71,7 +72,7 @@ pub(super) fn members(
         let facts = member.facts();
         if let Some(own) = facts.and_then(|facts| facts.option("name")).filter(|own| own.value != name.as_str()) {
             findings.refuse(
-                "member-name",
+                PlanRule::MemberName,
                 Some(member.view),
                 Words {
                     seen: format!("it is started with the name {}", own.value),
@@ -143,7 +144,7 @@ pub(super) fn binaries(
         let new = pins.get(&host.arch).and_then(|pin| pin.binaries.get("etcd"));
         let (Some(old), Some(version)) = (facts.binary.sha256, &facts.binary.version) else {
             findings.refuse(
-                "binary-on-disk",
+                PlanRule::BinaryOnDisk,
                 Some(member.view),
                 Words {
                     seen: format!("{} is no etcd that runs there", facts.binary.path),
@@ -180,7 +181,7 @@ fn wal_in_an_odd_place(member: &Surveyed<'_>, (data, wal): (&str, &str), finding
         None => "declare another wal-dir in `settings`, or none",
     };
     findings.refuse(
-        "wal-dir",
+        PlanRule::WalDir,
         Some(member.view),
         Words {
             seen: format!("its WAL is in {wal}, within its data directory {data}"),
@@ -200,7 +201,7 @@ pub(super) fn one_cluster_stays(input: &Input<'_>, survey: &Survey<'_>, findings
         return;
     }
     findings.refuse(
-        "member-not-declared",
+        PlanRule::MemberNotDeclared,
         None,
         Words {
             seen: format!(
@@ -220,7 +221,7 @@ pub(super) fn one_cluster_stays(input: &Input<'_>, survey: &Survey<'_>, findings
 pub(super) fn say_who_stays(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Findings) {
     for stranger in not_declared(input, survey) {
         findings.warn(
-            "member-not-declared",
+            PlanRule::MemberNotDeclared,
             None,
             format!(
                 "{} ({}) is a member of the cluster that is there, and is not declared: it is neither stopped nor restored. \

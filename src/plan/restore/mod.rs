@@ -21,6 +21,7 @@ use crate::plan::path::releases::pins;
 use crate::plan::path::target;
 use crate::plan::path::target::{Direction, Way};
 use crate::plan::replacing::Notes;
+use crate::plan::rules::PlanRule;
 use crate::plan::steps::start;
 use crate::plan::steps::upgrade::release_size;
 use crate::plan::summary::estimate;
@@ -149,14 +150,14 @@ fn means(from: &RestoreInput<'_>, findings: &mut Findings) -> Option<RestoreMean
     let (knowledge, backup, to) = (from.input.knowledge, from.backup, &from.input.cluster.version);
     let saves = saves(backup.v2.is_some());
     if let Some(rule) = knowledge.restore_rule(saves, &backup.version, to) {
-        findings.pass("restore-known", format!("{}: {}", rule.fact.name, rule.fact.what));
+        findings.pass(PlanRule::RestoreKnown, format!("{}: {}", rule.fact.name, rule.fact.what));
         return Some(rule.means);
     }
     let ways: Vec<&RestoreRule> = knowledge.restore_rules(saves, &backup.version).collect();
     let into: Vec<String> = ways.iter().map(|rule| rule.into.to_string()).collect();
     let what = if saves == KeySpace::V2 { "v2 keys" } else { "v3 keys" };
     findings.refuse(
-        "restore-known",
+        PlanRule::RestoreKnown,
         None,
         Words {
             seen: format!("{to} is declared; the backup {} holds {what} of {}", backup.id, backup.written_by()),
@@ -194,12 +195,12 @@ fn say_what_is_lost(from: &RestoreInput<'_>, survey: &Survey<'_>, resumed: bool,
             format!("everything that was written since {} is not in the restored cluster{behind}", backup.taken_at)
         }
     };
-    findings.warn("restore-loses-writes", None, lost, None);
+    findings.warn(PlanRule::RestoreLosesWrites, None, lost, None);
     revisions::warn(from, now, resumed, findings);
     let v2_keys = survey.serving().filter_map(|(_, etcd)| etcd.v2_keys).max().unwrap_or_default();
     if backup.v2.is_none() && v2_keys > 0 {
         findings.warn(
-            "v2-keys-not-in-backup",
+            PlanRule::V2KeysNotInBackup,
             None,
             format!("the cluster holds {v2_keys} keys of the v2 API; the backup holds none"),
             None,
@@ -210,10 +211,15 @@ fn say_what_is_lost(from: &RestoreInput<'_>, survey: &Survey<'_>, resumed: bool,
             "the backup holds the alarm {alarm}: the restored cluster takes no writes until its cause is mended and \
              `etcdctl alarm disarm` was said"
         );
-        findings.warn("backup-holds-alarm", None, text, None);
+        findings.warn(PlanRule::BackupHoldsAlarm, None, text, None);
     }
     if is_foreign {
-        findings.warn("backup-of-another-cluster", None, format!("the backup is of cluster {}", backup.cluster), None);
+        findings.warn(
+            PlanRule::BackupOfAnotherCluster,
+            None,
+            format!("the backup is of cluster {}", backup.cluster),
+            None,
+        );
     }
     let other = survey.cluster_id().zip(backup.cluster_id).filter(|(live, of_backup)| live != of_backup && !is_foreign);
     if let Some((live, of_backup)) = other {
@@ -221,11 +227,11 @@ fn say_what_is_lost(from: &RestoreInput<'_>, survey: &Survey<'_>, resumed: bool,
             "the backup is of a cluster {of_backup}, and this is {live}: it is from before a restore, or of another cluster of the \
              same name"
         );
-        findings.warn("backup-of-another-cluster", None, text, None);
+        findings.warn(PlanRule::BackupOfAnotherCluster, None, text, None);
     }
     if backup.proof == Proof::Manifest {
         findings.warn(
-            "backup-not-tried",
+            PlanRule::BackupNotTried,
             None,
             "verify = \"hash\": the backup was not restored on trial before this plan was made",
             None,

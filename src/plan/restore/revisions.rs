@@ -4,6 +4,7 @@ use crate::knowledge::{Feature, Knowledge};
 use crate::plan::checks::findings::{Findings, Words};
 use crate::plan::model::RestoreSource;
 use crate::plan::restore::RestoreInput;
+use crate::plan::rules::PlanRule;
 use crate::units::{Revision, Version};
 
 /// Bumps are recommended in multiples of this. It covers a week at 1,500 writes a second.
@@ -18,7 +19,7 @@ pub(super) fn check_bump(from: &RestoreInput<'_>, findings: &mut Findings) {
     let Some((seen, fix)) = bump_obstacle(from.backup, knowledge, to) else { return };
     let must = "-bump-revision needs a restore tool that has --bump-revision and --mark-compacted".to_owned();
     let fix = format!("{fix}, or restore without -bump-revision and restart every client that watches keys");
-    findings.refuse("bump-revision-supported", None, Words { seen, must, fix }, None);
+    findings.refuse(PlanRule::BumpRevisionSupported, None, Words { seen, must, fix }, None);
 }
 
 /// Why this backup cannot be restored to `to` with a bump, and what would allow it.
@@ -71,5 +72,5 @@ pub(super) fn warn(from: &RestoreInput<'_>, live: Option<Revision>, resumed: boo
             "clients connect anew, and watchers see revisions go back; restart watchers that keep caches".to_owned()
         }
     };
-    findings.warn("revisions-go-back", None, text, None);
+    findings.warn(PlanRule::RevisionsGoBack, None, text, None);
 }

@@ -11,6 +11,7 @@ use crate::plan::model::{
 };
 use crate::plan::replacing::{Notes, has_run_since, notes, noun, refuse_wrong, why_touched};
 use crate::plan::restore::{Begin, RestoreInput, version_there};
+use crate::plan::rules::PlanRule;
 use crate::plan::steps::settings;
 use crate::plan::survey::Survey;
 use crate::units::{MemberName, shell_word};
@@ -36,7 +37,7 @@ pub(super) fn find(from: &RestoreInput<'_>, findings: &mut Findings) -> Option<R
         return Some(note);
     }
     findings.refuse(
-        "replacement-under-way",
+        PlanRule::ReplacementUnderWay,
         None,
         Words {
             seen: format!(
@@ -68,7 +69,7 @@ fn refuse_other_bump(note: &Replacement, asked: u64, findings: &mut Findings) {
     };
     let command = note.command();
     findings.refuse(
-        "replacement-under-way",
+        PlanRule::ReplacementUnderWay,
         None,
         Words {
             seen: format!("the interrupted restore of {} began {begun}", note.source),
@@ -117,7 +118,7 @@ pub(super) fn as_it_is(note: Replacement, survey: &Survey<'_>, findings: &mut Fi
     let served = note.members.keys().filter(|name| has_it(name) && has_run_since(survey, name)).count();
     if served > note.members.len() / 2 {
         findings.refuse(
-            "served-meanwhile",
+            PlanRule::ServedMeanwhile,
             None,
             Words {
                 seen: format!(
@@ -187,7 +188,7 @@ pub(super) fn can_go_on(from: &RestoreInput<'_>, note: &Replacement, means: Rest
 /// Once members were started, the others may have taken writes: a member that is gone has no data to come back with.
 fn lost_while_starting(made: &CreateAction, backup: &RestoreSource, findings: &mut Findings) {
     findings.refuse(
-        "member-found",
+        PlanRule::MemberFound,
         None,
         Words {
             seen: format!("all members had their restored data, and of {} nothing is there any more", made.member),

@@ -7,12 +7,15 @@ use crate::plan::checks::options;
 use crate::plan::layout;
 use crate::plan::model::{BinaryChange, ReleasePin};
 use crate::plan::rollback::RollbackInput;
+use crate::plan::rules::PlanRule;
 use crate::plan::steps::settings;
 use crate::plan::survey::{Standing, Survey, Surveyed};
 use crate::units::{Sha256, Version};
 
 /// The rule that is broken where no old binary is kept, or another one than was there.
-pub const NOT_KEPT: &str = "old-binary-kept";
+#[doc(hidden)]
+#[deprecated(note = "use `PlanRule::OldBinaryKept`")]
+pub const NOT_KEPT: &str = PlanRule::OldBinaryKept.name();
 
 /// What is known of all members' versions.
 pub struct Ground {
@@ -70,16 +73,18 @@ pub fn version<'a>(member: &Surveyed<'a>) -> Option<&'a Version> {
 
 fn refuse_unseen(member: &Surveyed<'_>, findings: &mut Findings) {
     let (rule, seen, fix) = match member.standing {
-        Standing::HostUnknown { why } => {
-            ("host-reachable", why.to_owned(), "make the host reachable by `ssh` as the spec says, then run it again")
-        }
+        Standing::HostUnknown { why } => (
+            PlanRule::HostReachable,
+            why.to_owned(),
+            "make the host reachable by `ssh` as the spec says, then run it again",
+        ),
         Standing::Absent { .. } => (
-            "member-found",
+            PlanRule::MemberFound,
             "no unit, no process and no data directory of this member".to_owned(),
             "check the member's address, and the `runtime` block (unit name, folder)",
         ),
         _ => (
-            "member-binary",
+            PlanRule::MemberBinary,
             format!("{} does not answer, and its binary is not there or does not say its version", member.view.name),
             "put the release there that the other members run, then run it again",
         ),
@@ -149,7 +154,7 @@ pub fn back(
                     "no etcd {to} is kept on {}: {} gets that of the release, which may be another build than it had",
                     member.view.host_label, member.view.name
                 );
-                findings.warn("old-binary-kept", Some(&member.view.name), text, None);
+                findings.warn(PlanRule::OldBinaryKept, Some(&member.view.name), text, None);
             }
             (release.sha256, staged)
         }
@@ -184,7 +189,7 @@ fn warn_not_vouched_for(
         member.view.host_label,
         kept.short()
     );
-    findings.warn("old-binary-kept", Some(&member.view.name), text, None);
+    findings.warn(PlanRule::OldBinaryKept, Some(&member.view.name), text, None);
 }
 
 /// As the script that keeps a second build of one version names it.
@@ -199,7 +204,7 @@ fn refuse_changed(
     findings: &mut Findings,
 ) {
     findings.refuse(
-        "old-binary-kept",
+        PlanRule::OldBinaryKept,
         Some(member.view),
         Words {
             seen: format!(
@@ -226,7 +231,7 @@ fn refuse_not_kept(
         seen.push_str(&format!(", and its release cannot be had: {missing}"));
     }
     findings.refuse(
-        "old-binary-kept",
+        PlanRule::OldBinaryKept,
         Some(member.view),
         Words {
             seen,

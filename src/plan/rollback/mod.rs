@@ -16,6 +16,8 @@ mod whole;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub use choices::{Choices, PointSet};
+#[doc(hidden)]
+#[allow(deprecated)]
 pub use ground::NOT_KEPT;
 pub(super) use steps::has_process;
 pub(super) use swap_back::declared_well;
@@ -25,6 +27,7 @@ use crate::plan::checks::findings::{Findings, Words};
 use crate::plan::checks::{anew, health};
 use crate::plan::model::{Kind, PLAN_FORMAT, Plan, Refusal, ReplacementKind, Rung as PlannedRung, Step, Summary};
 use crate::plan::replacing::{self, Notes};
+use crate::plan::rules::PlanRule;
 use crate::plan::steps::readd;
 use crate::plan::summary::estimate;
 use crate::plan::survey::{Survey, Surveyed};
@@ -202,7 +205,7 @@ fn refuse_on_the_way_down(from: &RollbackInput<'_>, survey: &Survey<'_>, finding
     let lower = from.last().map(|last| &last.to).filter(|version| version.minor() == to);
     let lower = lower.map_or_else(|| format!("of a {to} release"), |version| format!("= \"{version}\""));
     findings.refuse(
-        "downgrade-under-way",
+        PlanRule::DowngradeUnderWay,
         None,
         Words {
             seen: format!(
@@ -291,7 +294,7 @@ fn nothing(from: &RollbackInput<'_>, ground: &Ground, version: &Version, why: St
 
 fn refuse_upward(asked: &Version, newest: &Version, findings: &mut Findings) {
     findings.refuse(
-        "rollback-target",
+        PlanRule::RollbackTarget,
         None,
         Words {
             seen: format!("-to {asked}; the newest that a member runs is {newest}"),
@@ -304,7 +307,7 @@ fn refuse_upward(asked: &Version, newest: &Version, findings: &mut Findings) {
 
 fn refuse_unclear(ground: &Ground, findings: &mut Findings) {
     findings.refuse(
-        "rollback-target",
+        PlanRule::RollbackTarget,
         None,
         Words {
             seen: format!("members run {} different versions: {}", ground.different, ground.each),
@@ -334,14 +337,14 @@ fn situation<'k>(
     findings: &mut Findings,
 ) -> Option<Situation<'k>> {
     let newest = &ground.newest;
-    let mut refuse = |rule: &str, seen: String, must: &str, fix: String| {
+    let mut refuse = |rule: PlanRule, seen: String, must: &str, fix: String| {
         findings.refuse(rule, None, Words { seen, must: must.to_owned(), fix }, None);
     };
     let rung = from.input.knowledge.rung(to.minor(), newest.minor());
     if rung.is_none() && to.minor() != newest.minor() {
         let cluster = survey.agreed(|etcd| etcd.cluster_version.clone()).flatten().map(|version| version.minor());
         refuse(
-            "one-minor-at-a-time",
+            PlanRule::OneMinorAtATime,
             format!("{to} is to be gone back to; members run {newest}"),
             "a way back leads over one minor: that of the last upgrade",
             match cluster {
@@ -375,7 +378,7 @@ fn situation<'k>(
         let or_points = rung.is_some() && points::find(survey, to).is_ok();
         let points = if or_points { "; or, losing the writes since: `quorate rollback -points`" } else { "" };
         refuse(
-            "cluster-answers",
+            PlanRule::ClusterAnswers,
             format!("no member answers: {}", ground.each),
             "at least one member answers: whether the cluster version has moved can only be learned from it",
             format!("{start}{points}"),
@@ -384,7 +387,7 @@ fn situation<'k>(
     }
     let Some(live) = cluster_version(survey) else {
         refuse(
-            "cluster-version-decided",
+            PlanRule::ClusterVersionDecided,
             "members answer different cluster versions, or none".to_owned(),
             "the cluster version is the same on all members that answer: whether a swap back is possible rests on it",
             "wait a few seconds and run it again".to_owned(),
@@ -400,7 +403,7 @@ fn situation<'k>(
     }
     if live != rung.from {
         refuse(
-            "members-near-cluster-version",
+            PlanRule::MembersNearClusterVersion,
             format!("the cluster version is {live}; {} -> {} is to be undone", rung.from, rung.to),
             "the cluster is at one of the two versions",
             "say which version to go back to: -to VERSION".to_owned(),
@@ -410,7 +413,7 @@ fn situation<'k>(
     let undeclared = undeclared(survey);
     if ground.all_serve_newest && !undeclared.is_empty() {
         refuse(
-            "member-declared",
+            PlanRule::MemberDeclared,
             format!(
                 "all declared members serve {newest}, and the cluster version is still {live}: the cluster has {undeclared} \
                  besides, which the spec does not declare"
@@ -422,7 +425,7 @@ fn situation<'k>(
     }
     if ground.all_serve_newest {
         refuse(
-            "cluster-version-about-to-move",
+            PlanRule::ClusterVersionAboutToMove,
             format!("all members serve {newest}, and the cluster version is still {live}"),
             "the cluster version moves within seconds of the last member's start, and an old binary that is put back \
              while it does would not come up",
@@ -447,7 +450,7 @@ fn no_points_needed(from: &RollbackInput<'_>, findings: &mut Findings) -> bool {
         return true;
     }
     findings.refuse(
-        "points-needed",
+        PlanRule::PointsNeeded,
         None,
         Words {
             seen: "-points, and the cluster version has not moved".to_owned(),

@@ -14,6 +14,7 @@ use crate::plan::path::target::{Direction, Way};
 use crate::plan::quorum;
 use crate::plan::rollback::ground::{self, Ground, is_on, version};
 use crate::plan::rollback::{Rollback, RollbackInput, assemble};
+use crate::plan::rules::PlanRule;
 use crate::plan::steps::readd;
 use crate::plan::steps::upgrade::{self, Ingredients, Numbered, all_well, hand_over, served_gates};
 use crate::plan::steps::{bring_up, settings, settle};
@@ -114,20 +115,23 @@ fn check(from: &RollbackInput<'_>, survey: &Survey<'_>, way: &Way, changes: &[Ch
     // back, there may be a quorum again.
     let with_one_more = survey.serving_voters().count().saturating_add(1);
     let first_makes_quorum = changes.iter().any(|change| change.sick) && with_one_more >= survey.quorum();
-    let mends = |refusal: &Refusal| match refusal.rule.as_str() {
-        "member-answers" | "members-healthy" => {
+    let mends = |refusal: &Refusal| match refusal.plan_rule() {
+        Some(PlanRule::MemberAnswers | PlanRule::MembersHealthy) => {
             changes.iter().any(|change| refusal.member.as_ref() == Some(&change.member.view.name))
         }
-        "one-leader" => first_makes_quorum,
+        Some(PlanRule::OneLeader) => first_makes_quorum,
         _ => false,
     };
     findings.refusals.retain(|refusal| !mends(refusal));
     if survey.leader().is_none() {
         // What is said of a start of all that are down, on whatever binary they have, is not what is done here.
-        findings.checks.retain(|check| check.rule != "one-leader");
+        findings.checks.retain(|check| !check.is(PlanRule::OneLeader));
         if first_makes_quorum {
-            findings.later("one-leader", "no quorum and no leader now: the first member that is put back brings both");
-        } else if findings.refusals.iter().all(|refusal| refusal.rule != "one-leader") {
+            findings.later(
+                PlanRule::OneLeader,
+                "no quorum and no leader now: the first member that is put back brings both",
+            );
+        } else if findings.refusals.iter().all(|refusal| !refusal.is(PlanRule::OneLeader)) {
             refuse_leaderless(survey, findings);
         }
     }
@@ -137,7 +141,7 @@ fn check(from: &RollbackInput<'_>, survey: &Survey<'_>, way: &Way, changes: &[Ch
 
 fn refuse_leaderless(survey: &Survey<'_>, findings: &mut Findings) {
     findings.refuse(
-        "one-leader",
+        PlanRule::OneLeader,
         None,
         Words {
             seen: format!(

@@ -17,6 +17,7 @@ use crate::plan::replacing::{has_run_since, may_have_served, why_touched};
 use crate::plan::rollback::ground::{self, Ground};
 use crate::plan::rollback::steps::{give_up, steps};
 use crate::plan::rollback::{By, PointSet, Rollback, RollbackInput, assemble, points};
+use crate::plan::rules::PlanRule;
 use crate::plan::steps::settings;
 use crate::plan::survey::{Survey, Surveyed};
 use crate::units::{MemberName, Version};
@@ -97,7 +98,7 @@ pub fn finish(from: &RollbackInput<'_>, survey: &Survey<'_>, note: &Replacement)
         return Err(findings.refusals);
     }
     findings.warn(
-        "replacement-under-way",
+        PlanRule::ReplacementUnderWay,
         None,
         format!(
             "run {} was cut off while the data of all members was being replaced: this finishes it, to {}",
@@ -107,7 +108,7 @@ pub fn finish(from: &RollbackInput<'_>, survey: &Survey<'_>, note: &Replacement)
         None,
     );
     if serves {
-        findings.warn("writes-lost", None, format!("{}: that is lost", taken_in(survey, note)), None);
+        findings.warn(PlanRule::WritesLost, None, format!("{}: that is lost", taken_in(survey, note)), None);
     }
     let note = &Replacement { phase, ..note.clone() };
     let steps = steps(from.input.cluster, survey, note);
@@ -133,7 +134,7 @@ fn refuse_to_lose(survey: &Survey<'_>, note: &Replacement, findings: &mut Findin
         ""
     };
     findings.refuse(
-        "served-meanwhile",
+        PlanRule::ServedMeanwhile,
         None,
         Words {
             seen: taken_in(survey, note),
@@ -157,7 +158,7 @@ pub fn cancel(
 ) -> Result<Rollback, Vec<Refusal>> {
     if let Some(seen) = why_touched(survey, note) {
         findings.refuse(
-            "replacement-under-way",
+            PlanRule::ReplacementUnderWay,
             None,
             Words {
                 seen,
@@ -171,7 +172,7 @@ pub fn cancel(
     }
     if survey.stopped().next().is_some() {
         let text = "members are down, and stay so: `quorate apply` starts them afterwards";
-        findings.warn("members-down", None, text, None);
+        findings.warn(PlanRule::MembersDown, None, text, None);
     }
     let steps = give_up(note);
     let clients = vec!["nothing: no member is stopped".to_owned()];
@@ -193,7 +194,7 @@ fn fits(member: &Surveyed<'_>, note: &Replacement, findings: &mut Findings) {
     let (name, Some(facts)) = (&member.view.name, member.facts()) else {
         let why = member.view.host.why().unwrap_or("nothing of the member was found");
         findings.refuse(
-            "host-reachable",
+            PlanRule::HostReachable,
             Some(member.view),
             Words {
                 seen: why.to_owned(),
@@ -234,7 +235,7 @@ fn fits(member: &Surveyed<'_>, note: &Replacement, findings: &mut Findings) {
 
 fn refuse_other_target(asked: &Version, note: &Replacement, findings: &mut Findings) {
     findings.refuse(
-        "rollback-target",
+        PlanRule::RollbackTarget,
         None,
         Words {
             seen: format!("-to {asked}; a rollback to {} is under way", note.to),
@@ -247,7 +248,7 @@ fn refuse_other_target(asked: &Version, note: &Replacement, findings: &mut Findi
 
 fn refuse_points(to: &Version, why: &[String], findings: &mut Findings) {
     findings.refuse(
-        "rollback-points",
+        PlanRule::RollbackPoints,
         None,
         Words {
             seen: why.join("; "),
@@ -312,7 +313,7 @@ fn warn_of_loss(set: &PointSet, ground: &Ground, findings: &mut Findings) {
         None => "how many is not known".to_owned(),
     };
     findings.warn(
-        "writes-lost",
+        PlanRule::WritesLost,
         None,
         format!(
             "every write since the newest rollback point ({}) is lost: {entries}. What is lost stays on each host, in the \
@@ -324,14 +325,14 @@ fn warn_of_loss(set: &PointSet, ground: &Ground, findings: &mut Findings) {
     );
     if set.runs().len() > 1 {
         findings.warn(
-            "rollback-points",
+            PlanRule::RollbackPoints,
             None,
             format!("the rollback points are of {} runs: {}", set.runs().len(), set.runs().join(", ")),
             None,
         );
     }
     if !ground.all_serve {
-        findings.warn("members-down", None, format!("not all members answer: {}", ground.each), None);
+        findings.warn(PlanRule::MembersDown, None, format!("not all members answer: {}", ground.each), None);
     }
 }
 

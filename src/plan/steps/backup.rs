@@ -10,6 +10,7 @@ use crate::plan::model::{
     Action, BackupAction, Kind, PLAN_FORMAT, Plan, Refusal, Rung, Step, StepId, Summary, Undo, V2Backup, V3Backup,
 };
 use crate::plan::path::target::Way;
+use crate::plan::rules::PlanRule;
 use crate::plan::steps::settle;
 use crate::plan::summary::estimate as estimates;
 use crate::plan::survey::{Survey, Surveyed};
@@ -70,7 +71,7 @@ pub fn check(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge, find
         return;
     };
     findings.refuse(
-        "v2-backup-possible",
+        PlanRule::V2BackupPossible,
         None,
         Words {
             seen: format!(
@@ -92,7 +93,7 @@ fn trial_lets_in(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Findings
         && survey.serving().any(|(_, etcd)| etcd.auth_enabled == Some(true) && etcd.denied.is_none());
     match cluster.backup.verify {
         Verify::Restore if by_certificate => findings.refuse(
-            "trial-let-in",
+            PlanRule::TrialLetIn,
             None,
             Words {
                 seen:
@@ -176,7 +177,7 @@ fn through_quorum(survey: &Survey<'_>, source: &MemberName, findings: &mut Findi
     }
     let (serving, voters, needed) = (survey.serving_voters().count(), survey.voters(), survey.quorum());
     findings.refuse(
-        "backup-through-quorum",
+        PlanRule::BackupThroughQuorum,
         None,
         Words {
             seen: format!("{serving} of {voters} voters serve, and {needed} are a quorum"),
@@ -200,7 +201,7 @@ fn refuse_silent(survey: &Survey<'_>, findings: &mut Findings) {
         })
         .collect();
     findings.refuse(
-        "member-answers",
+        PlanRule::MemberAnswers,
         None,
         Words {
             seen: seen.join("; "),

@@ -9,6 +9,7 @@ use crate::plan::checks::findings::{Findings, Words, whom};
 use crate::plan::layout;
 use crate::plan::model::{Action, BinaryChange, Gate, MemberAction, Operation, Role, Undo};
 use crate::plan::path::target::Way;
+use crate::plan::rules::PlanRule;
 use crate::plan::steps::settings;
 use crate::plan::steps::upgrade::{Ingredients, Numbered, all_well, served_gates, with_way_back};
 use crate::plan::summary::estimate;
@@ -35,7 +36,7 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, way: &Way, findings: &mut F
         }
         let ended = member.host().and_then(|host| host.ended.as_ref());
         findings.refuse(
-            "members-healthy",
+            PlanRule::MembersHealthy,
             Some(member.view),
             Words {
                 seen: ended.map_or_else(|| format!("{name} is down"), |ended| format!("{name} is down: {ended}")),

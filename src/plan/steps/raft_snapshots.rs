@@ -127,7 +127,7 @@ pub fn check(
             continue;
         };
         findings.refuse(
-            &hazard.fact.name,
+            &hazard.fact,
             Some(member.view),
             Words {
                 seen: format!("{option} is {count}: so many raft entries lie between two raft snapshots"),

@@ -18,6 +18,7 @@ use crate::plan::model::{
 };
 use crate::plan::path::target::{Direction, Way};
 use crate::plan::rollback::{self, Asked, RollbackInput, declared_well};
+use crate::plan::rules::PlanRule;
 use crate::plan::steps::settings;
 use crate::plan::steps::upgrade::{Ingredients, Numbered, finish_at, served_gates};
 use crate::plan::summary::{estimate, rung};
@@ -140,7 +141,7 @@ pub fn check(rung: &Rung, survey: &Survey<'_>, findings: &mut Findings) {
     }
     if findings.refusals.len() == before {
         findings.pass(
-            "way-back-by-adding-again",
+            PlanRule::WayBackByAddingAgain,
             format!(
                 "a member that does not come up on {} leaves the cluster and joins it again with its {} binary, empty; not so \
                  the last one",
@@ -156,7 +157,7 @@ fn refuse_other_ways_to_begin(member: &Surveyed<'_>, findings: &mut Findings) {
         let set = facts.option(option).filter(|set| !set.value.is_empty());
         let Some(set) = set else { continue };
         findings.refuse(
-            "way-back-by-adding-again",
+            PlanRule::WayBackByAddingAgain,
             Some(member.view),
             Words {
                 seen: format!("{} has {option} = {}", member.view.name, set.value),
@@ -188,7 +189,7 @@ pub fn check_back(survey: &Survey<'_>, readded: &[&MemberName], to: &Version, fi
         .collect();
     if down.len() > 1 {
         findings.refuse(
-            "members-healthy",
+            PlanRule::MembersHealthy,
             None,
             Words {
                 seen: format!("{} not well", whom(&down, "is", "are")),
@@ -205,7 +206,7 @@ pub fn check_back(survey: &Survey<'_>, readded: &[&MemberName], to: &Version, fi
 
 fn refuse_nobody_left(to: &Version, findings: &mut Findings) {
     findings.refuse(
-        "way-back-by-adding-again",
+        PlanRule::WayBackByAddingAgain,
         None,
         Words {
             seen: format!("all members have run a newer minor than {}", to.minor()),
@@ -338,7 +339,7 @@ fn fits(input: &Input<'_>, member: &Surveyed<'_>, note: &Replacement, findings: 
 fn check_finish(survey: &Survey<'_>, member: &Surveyed<'_>, note: &Replacement, findings: &mut Findings) {
     if member.facts().is_none() {
         findings.refuse(
-            "member-found",
+            PlanRule::MemberFound,
             Some(member.view),
             Words {
                 seen: format!(
@@ -359,7 +360,7 @@ fn check_finish(survey: &Survey<'_>, member: &Surveyed<'_>, note: &Replacement, 
         };
         let Some(seen) = seen else { continue };
         findings.refuse(
-            "members-healthy",
+            PlanRule::MembersHealthy,
             Some(other.view),
             Words {
                 seen: format!("{}: {seen}", other.view.name),
@@ -384,7 +385,7 @@ fn check_finish(survey: &Survey<'_>, member: &Surveyed<'_>, note: &Replacement, 
 fn refuse_too_late(member: &Surveyed<'_>, note: &Replacement, findings: &mut Findings) {
     let name = &member.view.name;
     findings.refuse(
-        "way-back-by-adding-again",
+        PlanRule::WayBackByAddingAgain,
         Some(member.view),
         Words {
             seen: format!("{name} is being added again with {}, and no other member runs {}", note.to, note.to.minor()),

@@ -14,6 +14,7 @@ use crate::plan::checks::packages;
 use crate::plan::model::{Action, BinaryRepair, Kind, Plan, Refusal, ReleasePin, Rung, Step, StepId, Undo};
 use crate::plan::path::releases;
 use crate::plan::replacing::{self, Notes};
+use crate::plan::rules::PlanRule;
 use crate::plan::steps::upgrade::{Numbered, release_size};
 use crate::plan::summary::estimate;
 use crate::plan::survey::{Standing, Survey, Surveyed};
@@ -134,7 +135,7 @@ pub fn before(
             return Err(refusals);
         }
     };
-    if plan.warnings.iter().all(|warning| warning.rule != "binary-of-package") {
+    if plan.warnings.iter().all(|warning| !warning.is(PlanRule::BinaryOfPackage)) {
         packages::warn_package_owned(reverted.iter().map(|one| &one.member), &mut findings);
         plan.warnings.extend(findings.warnings);
     }
@@ -193,7 +194,7 @@ fn refuse_missing_release(input: &Input<'_>, one: &Reverted<'_>, findings: &mut 
         ),
         fix: releases::where_to_put_it(input).to_owned(),
     };
-    findings.refuse("release-available", None, words, None);
+    findings.refuse(PlanRule::ReleaseAvailable, None, words, None);
 }
 
 /// Changes the inventory to what it will be after the repair.

@@ -11,6 +11,7 @@ use crate::observe::settings::{FileEdit, KeptSettings, SettingsChange, SettingsF
 use crate::plan::checks::config_keys;
 use crate::plan::checks::findings::Findings;
 use crate::plan::path::target::Way;
+use crate::plan::rules::PlanRule;
 use crate::plan::survey::{Survey, Surveyed};
 use crate::settings::{Rewrite, Wanted, is_as_declared, live, rewrite};
 use crate::spec::model::{Cluster, SettingsPolicy};
@@ -78,7 +79,7 @@ pub fn tell_who_is_left(
             "{} does not have all options that the spec declares: `quorate apply`, once more after this, restarts it with them",
             member.view.name
         );
-        findings.warn("settings-as-declared", Some(&member.view.name), text, None);
+        findings.warn(PlanRule::SettingsAsDeclared, Some(&member.view.name), text, None);
     }
 }
 

@@ -7,6 +7,7 @@ use crate::knowledge::Knowledge;
 use crate::plan::checks::findings::{Findings, Words};
 use crate::plan::checks::{anew, health, hosts};
 use crate::plan::model::{Action, Gate, Kind, Plan, Refusal, Step, Undo};
+use crate::plan::rules::PlanRule;
 use crate::plan::steps::settings;
 use crate::plan::summary::estimate;
 use crate::plan::survey::{Standing, Survey};
@@ -22,7 +23,7 @@ pub fn plan(input: &Input<'_>, survey: &Survey<'_>, mut findings: Findings) -> R
     if !absent.is_empty() && has_data {
         for member in absent {
             findings.refuse(
-                "member-found",
+                PlanRule::MemberFound,
                 Some(member.view),
                 Words {
                     seen: "no folder, no process and no data directory of this member, while others have data"
@@ -64,7 +65,7 @@ pub fn plan(input: &Input<'_>, survey: &Survey<'_>, mut findings: Findings) -> R
     let above = if has_data { one_minor_above(survey, input) } else { None };
     if !others.is_empty() && lowest.is_none() && above.is_none() {
         findings.refuse(
-            "cluster-answers",
+            PlanRule::ClusterAnswers,
             None,
             Words {
                 seen: format!("no member serves, and {}; {} is declared", others.join(", "), input.cluster.version),
@@ -85,12 +86,12 @@ pub fn plan(input: &Input<'_>, survey: &Survey<'_>, mut findings: Findings) -> R
     if !findings.refusals.is_empty() {
         return Err(findings.refusals);
     }
-    findings.pass("members-made", "every member is there as declared; none serves");
+    findings.pass(PlanRule::MembersMade, "every member is there as declared; none serves");
     settings::tell_who_is_left(input.cluster, &survey.members, |_| has_data, input.knowledge, &mut findings);
     let version = lowest.as_ref().or(above.as_ref()).unwrap_or(&input.cluster.version);
     if let Some(above) = &above {
         findings.warn(
-            "members-above",
+            PlanRule::MembersAbove,
             None,
             format!(
                 "all members are on {above}, and {} is declared: they are started as they are, and then `quorate apply` \
@@ -103,7 +104,7 @@ pub fn plan(input: &Input<'_>, survey: &Survey<'_>, mut findings: Findings) -> R
     if lowest.is_some() {
         let each: Vec<_> = binaries.iter().map(|(view, version)| format!("{} is {version}", view.name)).collect();
         findings.warn(
-            "members-of-two-minors",
+            PlanRule::MembersOfTwoMinors,
             None,
             format!(
                 "{}: a run between the two was cut off; all are started as they are, and then `quorate apply` goes on, \
@@ -212,7 +213,7 @@ fn refuse_lost_data(survey: &Survey<'_>, findings: &mut Findings) {
     for member in &survey.members {
         let Standing::NeverStarted { facts } = member.standing else { continue };
         findings.refuse(
-            "member-found",
+            PlanRule::MemberFound,
             Some(member.view),
             Words {
                 seen: format!(
@@ -245,7 +246,7 @@ pub fn ports_free(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Finding
             let port = create::scheme_and_port(&url).and_then(|(_, port)| port.parse::<u16>().ok());
             let Some(port) = port.filter(|port| host.listening.contains(port)) else { continue };
             findings.refuse(
-                "ports-free",
+                PlanRule::PortsFree,
                 Some(member.view),
                 Words {
                     seen: format!("somebody listens on port {port}, where its {what} URL is to be ({url})"),

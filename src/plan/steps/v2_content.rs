@@ -8,6 +8,7 @@ use crate::observe::inventory::{EtcdFacts, HostFacts, MemberFacts, MemberView, S
 use crate::plan::checks::findings::{Findings, Words};
 use crate::plan::model::{Action, Refusal, Step};
 use crate::plan::path::target::Way;
+use crate::plan::rules::FactRule;
 use crate::plan::steps::settings;
 use crate::plan::steps::upgrade::Ingredients;
 use crate::plan::survey::{Survey, Surveyed};
@@ -102,8 +103,10 @@ impl Restart {
     pub fn check(self, cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge) -> Result<(), Vec<Refusal>> {
         let Some(option) = option_that_serves(knowledge) else { return Ok(()) };
         let (rule, must, value) = match self {
-            Self::WithApi => ("no-v2-content", "the members serve the v2 API, so that its keys can be deleted", true),
-            Self::WithoutApi => ("v2-api-off", "no member serves the v2 API when the upgrade begins", false),
+            Self::WithApi => {
+                (FactRule::NoV2Content, "the members serve the v2 API, so that its keys can be deleted", true)
+            }
+            Self::WithoutApi => (FactRule::V2ApiOff, "no member serves the v2 API when the upgrade begins", false),
         };
         let mut findings = Findings::default();
         for member in &survey.members {
@@ -181,7 +184,7 @@ pub fn tell_who_loses_the_api(
             "{keys} keys of the v2 API are served no more, for {option} goes off: whoever uses them gets 404. They stay in the \
              members' data, where no listing shows them, and a version without that API is not gone to while they are there"
         );
-        findings.warn("no-v2-content", None, text, None);
+        findings.warn(FactRule::NoV2Content, None, text, None);
     }
 }
 
@@ -199,7 +202,7 @@ pub fn tell_who_gets_the_api(
              is deleted after a backup that holds it, and they are restarted without that API",
             counted(left)
         );
-        findings.warn("no-v2-content", None, text, None);
+        findings.warn(FactRule::NoV2Content, None, text, None);
     }
 }
 
@@ -218,7 +221,7 @@ pub fn tell(steps: &[Step], findings: &mut Findings) {
             let text = format!(
                 "{keys} keys of the v2 API{others} are deleted, for the next minor has no such API: the backup before it holds them"
             );
-            findings.warn("no-v2-content", None, text, None);
+            findings.warn(FactRule::NoV2Content, None, text, None);
         }
     }
 }

@@ -6,6 +6,7 @@ use crate::plan::checks::findings::whom;
 use crate::plan::checks::hosts;
 use crate::plan::model::{NoReturn, Note, Rung, Step};
 use crate::plan::path::target::{Direction, Way};
+use crate::plan::rules::PlanRule;
 use crate::plan::summary::{clients, hold};
 use crate::plan::survey::{Survey, Surveyed};
 use crate::spec::model::{HoldPoint, Toggle};
@@ -28,7 +29,7 @@ pub fn of(input: &Input<'_>, survey: &Survey<'_>, way: &Way, steps: Vec<Step>) -
     });
     if known.is_none() && !way.left.is_empty() && input.cluster.rollout.hold_before.is_some() {
         advisories.push(Note {
-            rule: "nothing-to-hold-before".to_owned(),
+            rule: PlanRule::NothingToHoldBefore.name().to_owned(),
             member: None,
             text: format!(
                 "hold_before stops nothing here: within {from} there is no point of no return, so the run goes on to its end"
