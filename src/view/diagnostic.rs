@@ -3,9 +3,10 @@
 use std::fmt::Write as _;
 
 use miette::{Diagnostic, GraphicalReportHandler, GraphicalTheme, Severity};
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::units::escape::escape_lines;
+use crate::view::output::{DiagnosticEntry, Label, Level, Output};
 use crate::view::plans::refusal::more_about;
 use crate::view::terminal::page::{Color, NARROWEST, Style, Tone, WIDEST, paint};
 use crate::view::terminal::words::count;
@@ -77,42 +78,40 @@ fn colored(report: &str, rule: Option<&str>, color: Color) -> String {
 pub fn diagnostics_json<'a>(diagnostics: impl IntoIterator<Item = &'a dyn Diagnostic>) -> Value {
     let diagnostics: Vec<&dyn Diagnostic> = diagnostics.into_iter().collect();
     let errors = diagnostics.iter().filter(|one| severity(**one) == Severity::Error).count();
-    json!({
-        "type": "diagnostics",
-        "format": crate::view::json::JSON_FORMAT,
-        "valid": errors == 0,
-        "error_count": errors,
-        "warning_count": diagnostics.len() - errors,
-        "diagnostics": diagnostics.iter().map(|one| one_json(*one)).collect::<Vec<_>>(),
-    })
+    Output::Diagnostics {
+        valid: errors == 0,
+        error_count: errors,
+        warning_count: diagnostics.len() - errors,
+        diagnostics: diagnostics.iter().map(|one| one_json(*one)).collect(),
+    }
+    .to_value()
 }
 
-fn one_json(diagnostic: &dyn Diagnostic) -> Value {
-    json!({
-        "severity": match severity(diagnostic) {
-            Severity::Error => "error",
-            Severity::Warning => "warning",
-            Severity::Advice => "advice",
+fn one_json(diagnostic: &dyn Diagnostic) -> DiagnosticEntry {
+    DiagnosticEntry {
+        severity: match severity(diagnostic) {
+            Severity::Error => Level::Error,
+            Severity::Warning => Level::Warning,
+            Severity::Advice => Level::Advice,
         },
-        "rule": diagnostic.code().map(|rule| rule.to_string()),
-        "summary": diagnostic.to_string(),
-        "help": diagnostic.help().map(|help| help.to_string()),
-        "labels": labels(diagnostic),
-    })
+        rule: diagnostic.code().map(|rule| rule.to_string()),
+        summary: diagnostic.to_string(),
+        help: diagnostic.help().map(|help| help.to_string()),
+        labels: labels(diagnostic),
+    }
 }
 
 /// Where each label points: lines and columns from 1.
-fn labels(diagnostic: &dyn Diagnostic) -> Vec<Value> {
+fn labels(diagnostic: &dyn Diagnostic) -> Vec<Label> {
     let Some(labels) = diagnostic.labels() else { return Vec::new() };
     let place = |label: miette::LabeledSpan| {
-        let mut value = json!({ "text": label.label() });
         let contents = diagnostic.source_code().and_then(|code| code.read_span(label.inner(), 0, 0).ok());
-        if let Some(contents) = contents {
-            value["file"] = json!(contents.name());
-            value["line"] = json!(contents.line() + 1);
-            value["column"] = json!(contents.column() + 1);
+        Label {
+            text: label.label().map(str::to_owned),
+            file: contents.as_ref().map(|contents| contents.name().map(str::to_owned)),
+            line: contents.as_ref().map(|contents| contents.line() + 1),
+            column: contents.as_ref().map(|contents| contents.column() + 1),
         }
-        value
     };
     labels.map(place).collect()
 }

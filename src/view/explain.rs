@@ -1,20 +1,22 @@
 //! What a name stands for: a rule, a gate, a fact of etcd, an option, a rung.
 
-use serde_json::{Value, json};
+use serde::Serialize;
+use serde_json::Value;
 
 use crate::drift;
 use crate::knowledge::{Explanation, Fact, FactKind, Flag, Knowledge, Replacement, Rung};
 use crate::plan::grounds::{self, Grounds};
 use crate::plan::rules;
 use crate::units::{Rule, RuleKind};
-use crate::view::json::JSON_FORMAT;
+use crate::view::output::{NameEntry, Output};
 use crate::view::terminal::page::{Page, Style, Tone, cell};
 use crate::{session, spec, watch};
 
 const LABEL: usize = 10;
 
 /// One name.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, Serialize)]
+#[serde(rename_all = "kebab-case")]
 pub enum Explained<'a> {
     Rule(&'static Rule),
     Fact(&'a Explanation<'a>),
@@ -74,18 +76,12 @@ fn grounds(rule: &Rule) -> Option<Grounds> {
 
 #[must_use]
 pub fn explain_json(explained: Explained<'_>) -> Value {
-    let (name, what) = match explained {
-        Explained::Rule(rule) => (rule.name, json!({ "rule": rule })),
-        Explained::Fact(found) => (name_of(found), json!({ "fact": found })),
-        Explained::Rung(rung) => (rung.fact.name.as_str(), json!({ "rung": rung })),
+    let (name, grounds) = match explained {
+        Explained::Rule(rule) => (rule.name, grounds(rule)),
+        Explained::Fact(found) => (name_of(found), None),
+        Explained::Rung(rung) => (rung.fact.name.as_str(), None),
     };
-    let mut json = json!({ "type": "explanation", "format": JSON_FORMAT, "name": name, "is": what });
-    if let Explained::Rule(rule) = explained
-        && let Some(grounds) = grounds(rule)
-    {
-        json["grounds"] = json!(grounds);
-    }
-    json
+    Output::Explanation { name, is: explained, grounds }.to_value()
 }
 
 /// Every name that can be asked for, each with what it is.
@@ -101,9 +97,8 @@ pub fn names_text(knowledge: &Knowledge, style: Style) -> String {
 
 #[must_use]
 pub fn names_json(knowledge: &Knowledge) -> Value {
-    let names: Vec<Value> =
-        all_names(knowledge).into_iter().map(|(name, what)| json!({ "name": name, "what": what })).collect();
-    json!({ "type": "names", "format": JSON_FORMAT, "names": names })
+    let names = all_names(knowledge).into_iter().map(|(name, what)| NameEntry { name, what }).collect();
+    Output::Names { names }.to_value()
 }
 
 fn all_names(knowledge: &Knowledge) -> Vec<(&str, &str)> {

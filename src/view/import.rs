@@ -2,24 +2,23 @@
 
 use std::path::Path;
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::session::Imported;
-use crate::view::json::JSON_FORMAT;
+use crate::view::output::Output;
 use crate::view::terminal::page::{Page, Style, Tone, cell};
 use crate::view::terminal::words::{count, listed};
 
 #[must_use]
 pub fn import_json(file: &Path, cluster: &str, imported: &Imported) -> Value {
-    json!({
-        "type": "import",
-        "format": JSON_FORMAT,
-        "file": file.display().to_string(),
-        "cluster": cluster,
-        "version": imported.version,
-        "members": imported.members,
-        "problems": imported.problems,
-    })
+    Output::Import {
+        file: file.display().to_string(),
+        cluster,
+        version: &imported.version,
+        members: &imported.members,
+        problems: &imported.problems,
+    }
+    .to_value()
 }
 
 /// `plan` is the command that plans it.

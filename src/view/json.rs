@@ -1,10 +1,11 @@
 //! What programs read. Every object has a `type`, and a `format` that is raised when an old reader would misread it.
 
 use serde::Serialize;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::plan::model::{Plan, Refusal};
 use crate::units::escape::escape_json;
+use crate::view::output::Output;
 
 /// Format of everything in this file.
 pub const JSON_FORMAT: u32 = 1;
@@ -12,15 +13,14 @@ pub const JSON_FORMAT: u32 = 1;
 /// A plan and what it comes to.
 #[must_use]
 pub fn plan_json(plan: &Plan) -> Value {
-    json!({
-        "type": "plan",
-        "format": JSON_FORMAT,
-        "cluster": plan.cluster,
-        "changes": !plan.is_empty(),
-        "members_changed": plan.members_changed(),
-        "sha256": plan.digest(),
-        "plan": plan,
-    })
+    Output::Plan {
+        cluster: &plan.cluster,
+        changes: !plan.is_empty(),
+        members_changed: plan.members_changed(),
+        sha256: plan.digest(),
+        plan,
+    }
+    .to_value()
 }
 
 /// Every reason why there is no plan, sorted.
@@ -28,31 +28,19 @@ pub fn plan_json(plan: &Plan) -> Value {
 pub fn refusals_json(cluster: &str, refusals: &[Refusal]) -> Value {
     let mut reasons: Vec<&Refusal> = refusals.iter().collect();
     reasons.sort();
-    json!({
-        "type": "refused",
-        "format": JSON_FORMAT,
-        "cluster": cluster,
-        "count": reasons.len(),
-        "refusals": reasons,
-    })
+    Output::Refused { cluster, count: reasons.len(), refusals: reasons }.to_value()
 }
 
 /// A saved plan that no longer fits.
 #[must_use]
 pub fn stale_json(differences: &[String]) -> Value {
-    json!({
-        "type": "stale",
-        "format": JSON_FORMAT,
-        "rule": crate::view::plans::refusal::STALE,
-        "count": differences.len(),
-        "differences": differences,
-    })
+    Output::Stale { rule: crate::view::plans::refusal::STALE, count: differences.len(), differences }.to_value()
 }
 
 /// Any other error, and the rule behind it, where there is one.
 #[must_use]
 pub fn error_json(message: &str, todo: &[String], rule: Option<&str>) -> Value {
-    json!({ "type": "error", "format": JSON_FORMAT, "rule": rule, "message": message, "todo": todo })
+    Output::Error { rule, message, todo }.to_value()
 }
 
 /// One object on one line, with its line break, safe on a terminal.
@@ -71,6 +59,8 @@ pub fn json_line(value: &impl Serialize) -> String {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
     use crate::view::testing::schema;
 

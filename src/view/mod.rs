@@ -12,6 +12,7 @@ pub(crate) mod health;
 mod import;
 mod json;
 mod notes;
+pub(crate) mod output;
 pub(crate) mod plans;
 pub(crate) mod progress;
 pub(crate) mod records;

@@ -2,13 +2,13 @@
 
 use std::path::Path;
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::plan::model::{PLAN_FORMAT, Plan};
 use crate::session::BackupSummary;
 use crate::units::escape::{escape, escape_lines};
 use crate::view::again::Again;
-use crate::view::json::JSON_FORMAT;
+use crate::view::output::Output;
 use crate::view::plans::plan::last_line;
 use crate::view::terminal::page::{Page, Style, Tone, paint};
 
@@ -58,7 +58,7 @@ pub fn report_text(path: &Path, style: Style) -> String {
 
 #[must_use]
 pub fn report_json(run: &str, path: &Path, bytes: usize) -> Value {
-    json!({ "type": "report", "format": JSON_FORMAT, "run": run, "path": path.display().to_string(), "bytes": bytes })
+    Output::Report { run, path: path.display().to_string(), bytes }.to_value()
 }
 
 /// The run is over, whatever becomes of its report.
@@ -123,7 +123,7 @@ pub fn diff_text(name: &str, old: &str, new: &str, style: Style) -> String {
 
 #[must_use]
 pub fn backup_json(backup: &BackupSummary) -> Value {
-    json!({ "type": "backup", "format": JSON_FORMAT, "backup": backup })
+    Output::Backup { backup }.to_value()
 }
 
 #[must_use]
@@ -133,12 +133,7 @@ pub fn version_text() -> String {
 
 #[must_use]
 pub fn version_json() -> Value {
-    json!({
-        "type": "version",
-        "format": JSON_FORMAT,
-        "version": env!("CARGO_PKG_VERSION"),
-        "plan_format": PLAN_FORMAT,
-    })
+    Output::Version { version: env!("CARGO_PKG_VERSION"), plan_format: PLAN_FORMAT }.to_value()
 }
 
 #[cfg(test)]

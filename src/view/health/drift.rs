@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::{Value, json};
+use serde_json::Value;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
@@ -10,7 +10,7 @@ use crate::drift::latest::Last;
 use crate::drift::{Drift, Finding, Outcome, Severity};
 use crate::units::escape::escape;
 use crate::units::whole_second;
-use crate::view::json::JSON_FORMAT;
+use crate::view::output::Output;
 use crate::view::terminal::page::{Page, Style, Tone, cell};
 use crate::view::terminal::words::{self, count};
 
@@ -18,7 +18,7 @@ const LABEL: usize = 10;
 
 #[must_use]
 pub fn drift_json(drift: &Drift) -> Value {
-    json!({ "type": "drift", "format": JSON_FORMAT, "count": drift.findings.len(), "drift": drift })
+    Output::Drift { count: drift.findings.len(), drift }.to_value()
 }
 
 #[must_use]

@@ -7,28 +7,27 @@ use time::{Duration, OffsetDateTime};
 use crate::drift::change::{Change, Key, Sight};
 use crate::drift::{Drift, Finding, Severity};
 use crate::view::health::drift::{headline, whom};
-use crate::view::json::JSON_FORMAT;
+use crate::view::output::{Output, Reachability};
 
 /// The change, for a webhook. `text` is one line for people, as chat programs take it.
 #[must_use]
 pub fn change_json(cluster: &str, at: OffsetDateTime, drift: Option<&Drift>, change: &Change) -> Value {
     let (sight, why) = match &change.sight {
-        Sight::AsBefore => ("as-before", None),
-        Sight::Lost { why } => ("lost", Some(why)),
-        Sight::Back => ("back", None),
+        Sight::AsBefore => (Reachability::AsBefore, None),
+        Sight::Lost { why } => (Reachability::Lost, Some(why.as_str())),
+        Sight::Back => (Reachability::Back, None),
     };
-    json!({
-        "type": "drift-change",
-        "format": JSON_FORMAT,
-        "cluster": cluster,
-        "at": moment(at),
-        "text": line(cluster, drift, change),
-        "sight": sight,
-        "why": why,
-        "appeared": change.appeared,
-        "gone": change.gone,
-        "count": drift.map(|drift| drift.findings.len()),
-    })
+    Output::DriftChange {
+        cluster,
+        at: moment(at),
+        text: line(cluster, drift, change),
+        sight,
+        why,
+        appeared: &change.appeared,
+        gone: &change.gone,
+        count: drift.map(|drift| drift.findings.len()),
+    }
+    .to_value()
 }
 
 fn line(cluster: &str, drift: Option<&Drift>, change: &Change) -> String {

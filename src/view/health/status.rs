@@ -1,6 +1,6 @@
 //! A cluster as it is right now.
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::drift::Check;
 use crate::drift::status::{MemberStatus, Role, Status};
@@ -8,7 +8,7 @@ use crate::plan::NO_SPACE;
 use crate::units::Bytes;
 use crate::units::whole_second;
 use crate::view::health::drift::write_finding;
-use crate::view::json::JSON_FORMAT;
+use crate::view::output::Output;
 use crate::view::terminal::page::{Page, Style, Tone, cell};
 use crate::view::terminal::words::{count, grouped};
 
@@ -17,7 +17,7 @@ const LABEL: usize = 9;
 
 #[must_use]
 pub fn status_json(status: &Status) -> Value {
-    json!({ "type": "status", "format": JSON_FORMAT, "well": status.is_well(), "status": status })
+    Output::Status { well: status.is_well(), status }.to_value()
 }
 
 #[must_use]

@@ -1,10 +1,10 @@
 //! The ways back once the cluster version has moved, each with what it costs; and that there is nothing to go back to.
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::plan::rollback::{Choices, PointSet};
 use crate::view::again::Again;
-use crate::view::json::JSON_FORMAT;
+use crate::view::output::{Output, PointsOption, RestoreOption};
 use crate::view::terminal::page::{Page, Style, Tone, cell};
 use crate::view::terminal::words::grouped;
 
@@ -126,25 +126,27 @@ fn write_restore(page: &mut Page, choices: &Choices, again: &dyn Fn(&[&str]) -> 
 #[must_use]
 pub fn choices_json(choices: &Choices) -> Value {
     let (points, missing) = match &choices.points {
-        Ok(set) => (json!({ "set": set, "lost_raft_entries": set.lost, "taken_last": set.taken_last() }), Vec::new()),
-        Err(why) => (Value::Null, why.clone()),
+        Ok(set) => (Some(PointsOption { set, lost_raft_entries: set.lost, taken_last: set.taken_last() }), &[][..]),
+        Err(why) => (None, why.as_slice()),
     };
-    let restore = choices.restore.as_ref().map(|backup| {
-        json!({ "id": backup.id, "dir": backup.dir, "taken_at": backup.taken_at, "revision": backup.revision })
+    let restore = choices.restore.as_ref().map(|backup| RestoreOption {
+        id: &backup.id,
+        dir: &backup.dir,
+        taken_at: &backup.taken_at,
+        revision: backup.revision,
     });
-    json!({
-        "type": "rollback-choices",
-        "format": JSON_FORMAT,
-        "cluster": choices.cluster,
-        "from": choices.from,
-        "to": choices.to,
-        "cluster_version": choices.cluster_version,
-        "points": points,
-        "points_missing": missing,
-        "restore": restore,
-        "downgrade": choices.downgrade,
-        "declare": choices.declare,
-    })
+    Output::RollbackChoices {
+        cluster: &choices.cluster,
+        from: &choices.from,
+        to: &choices.to,
+        cluster_version: choices.cluster_version,
+        points,
+        points_missing: missing,
+        restore,
+        downgrade: choices.downgrade.as_deref(),
+        declare: choices.declare.as_ref(),
+    }
+    .to_value()
 }
 
 /// There is nothing to go back to.
@@ -157,5 +159,5 @@ pub fn nothing_text(cluster: &str, why: &str, style: Style) -> String {
 
 #[must_use]
 pub fn nothing_json(cluster: &str, why: &str) -> Value {
-    json!({ "type": "nothing-to-roll-back", "format": JSON_FORMAT, "cluster": cluster, "why": why })
+    Output::NothingToRollBack { cluster, why }.to_value()
 }

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use serde_json::json;
 use time::OffsetDateTime;
 
 use crate::execute::event::Event;
@@ -12,7 +11,8 @@ use crate::journal::{Ending, Entry, Line};
 use crate::plan::model::Plan;
 use crate::units::escape::escape;
 use crate::view::again::Again;
-use crate::view::json::{JSON_FORMAT, json_line};
+use crate::view::json::json_line;
+use crate::view::output;
 use crate::view::progress::availability::{Climbed, Expected, answers_sentence};
 use crate::view::progress::live::Live;
 use crate::view::progress::members::Members;
@@ -216,7 +216,7 @@ impl Reporter {
                 _ => message,
             };
         }
-        json!({ "type": "event", "format": JSON_FORMAT, "at": at, "message": message, "event": event })
+        output::Output::Event { at, message, event }.to_value()
     }
 
     fn line(&self, utterance: &Utterance, told: &mut BTreeMap<Place, Told>, elapsed: Duration, event: &Event) {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use serde::Serialize;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::execute::availability::{Answers, Measured};
 use crate::execute::event::{Event, KnownCause, UnexpectedLines};
@@ -11,6 +11,7 @@ use crate::journal::{Detail, Effect, EffectResult, Ending, Entry, Line};
 use crate::plan::model::{Action, Kind, Plan, StepId};
 use crate::units::{Bytes, MemberName, RaftIndex, Revision, Version};
 use crate::view::again::Again;
+use crate::view::output::Output;
 use crate::view::plans::phrases::{effect, effect_name, title};
 use crate::view::progress::availability::{answers_sentence, stall_sentence};
 use crate::view::terminal::page::{Page, Style, Tone, cell};
@@ -161,7 +162,7 @@ impl RunSummary {
 
     #[must_use]
     pub fn json(&self) -> Value {
-        json!({ "type": "summary", "format": crate::view::json::JSON_FORMAT, "summary": self })
+        Output::Summary { summary: self }.to_value()
     }
 
     fn add_line(&mut self, line: &Line) {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use serde::Serialize;
-use serde_json::{Value, json};
+use serde_json::Value;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
@@ -12,7 +12,7 @@ use crate::journal::{Ending, Entry, Line, asked_to_stop_by};
 use crate::plan::model::{Kind, Plan};
 use crate::units::whole_second;
 use crate::view::again::Again;
-use crate::view::json::JSON_FORMAT;
+use crate::view::output::Output;
 use crate::view::plans::phrases::{effect, effect_name};
 use crate::view::progress::narrate::{Narrator, Pace, Utterance};
 use crate::view::progress::summary::{RunSummary, row, write_availability, write_kept, write_steps, write_summary};
@@ -236,7 +236,7 @@ pub fn runs_text(runs: &[RunRecord], style: Style) -> String {
 
 #[must_use]
 pub fn runs_json(runs: &[RunRecord]) -> Value {
-    json!({ "type": "runs", "format": JSON_FORMAT, "count": runs.len(), "runs": runs })
+    Output::Runs { count: runs.len(), runs }.to_value()
 }
 
 /// One run, step by step. `journal`: its lines, and whether the last one was cut short; `unexpected`: what members had logged, where
@@ -287,7 +287,7 @@ pub fn history_json(
 ) -> Value {
     let (lines, torn) = journal;
     let summary = summary(plan, lines, record, unexpected);
-    json!({ "type": "run", "format": JSON_FORMAT, "run": record, "torn": torn, "journal": lines, "summary": summary })
+    Output::Run { run: record, torn, journal: lines, summary: summary.as_ref() }.to_value()
 }
 
 pub(in crate::view) fn summary(

@@ -1,13 +1,13 @@
 //! What commands over the state say: backups that are kept, pruned, verified; locks; what was cleaned.
 
 use serde::Serialize;
-use serde_json::{Value, json};
+use serde_json::Value;
 use time::OffsetDateTime;
 
 use crate::session::BackupSummary;
 use crate::state::{Holder, LockSeen};
 use crate::units::{Advised, Bytes};
-use crate::view::json::JSON_FORMAT;
+use crate::view::output::{LockState, Output};
 use crate::view::records::backups::write_backup;
 use crate::view::terminal::page::{Page, Style, Tone, cell};
 use crate::view::terminal::words::{count, lasting};
@@ -43,7 +43,7 @@ pub fn backup_list_text(backups: &[KeptBackup], broken: &[String], style: Style)
 #[must_use]
 pub fn backup_list_json(backups: &[KeptBackup], broken: &[String]) -> Value {
     let broken: Vec<String> = seen(broken).collect();
-    json!({ "type": "backups", "format": JSON_FORMAT, "count": backups.len(), "backups": backups, "broken": broken })
+    Output::Backups { count: backups.len(), backups, broken }.to_value()
 }
 
 /// What is wrong with each, without advice that is for a backup that should be there.
@@ -89,7 +89,7 @@ pub fn verified_text(verified: &[Verified], style: Style) -> String {
 #[must_use]
 pub fn verified_json(verified: &[Verified]) -> Value {
     let bad = verified.iter().filter(|one| one.problem.is_some()).count();
-    json!({ "type": "backup-verify", "format": JSON_FORMAT, "count": verified.len(), "bad": bad, "backups": verified })
+    Output::BackupVerify { count: verified.len(), bad, backups: verified }.to_value()
 }
 
 /// What pruning did, or would do.
@@ -126,7 +126,7 @@ pub fn prune_text(report: &PruneReport, style: Style) -> String {
 
 #[must_use]
 pub fn prune_json(report: &PruneReport) -> Value {
-    json!({ "type": "backup-prune", "format": JSON_FORMAT, "prune": report })
+    Output::BackupPrune { prune: report }.to_value()
 }
 
 /// One thing that was left on a host or on the controller.
@@ -202,7 +202,7 @@ pub fn clean_done_text(report: &CleanReport, style: Style) -> String {
 
 #[must_use]
 pub fn clean_json(report: &CleanReport) -> Value {
-    json!({ "type": "clean", "format": JSON_FORMAT, "clean": report })
+    Output::Clean { clean: report }.to_value()
 }
 
 /// When a lock is taken over from somebody who died.
@@ -257,9 +257,9 @@ fn write_holder(page: &mut Page, holder: &Holder, now: OffsetDateTime) {
 #[must_use]
 pub fn unlock_json(seen: &LockSeen, unlocked: bool) -> Value {
     let (state, holder) = match seen {
-        LockSeen::Free => ("free", None),
-        LockSeen::Held(holder) => ("held", holder.as_ref()),
-        LockSeen::Left(holder) => ("left", Some(holder)),
+        LockSeen::Free => (LockState::Free, None),
+        LockSeen::Held(holder) => (LockState::Held, holder.as_ref()),
+        LockSeen::Left(holder) => (LockState::Left, Some(holder)),
     };
-    json!({ "type": "unlock", "format": JSON_FORMAT, "state": state, "holder": holder, "unlocked": unlocked })
+    Output::Unlock { state, holder, unlocked }.to_value()
 }

@@ -1,0 +1,250 @@
+//! The top-level object of every JSON output. The doc comments become the descriptions in docs/reference/schema.
+
+use serde::Serialize;
+use serde_json::Value;
+
+use crate::drift::status::Status;
+use crate::drift::{Drift, Finding};
+use crate::execute::event::Event;
+use crate::journal::Line;
+use crate::plan::grounds::Grounds;
+use crate::plan::model::{Plan, Refusal};
+use crate::plan::rollback::PointSet;
+use crate::session::BackupSummary;
+use crate::state::Holder;
+use crate::units::{ClusterName, Minor, Revision, Sha256, Version};
+use crate::view::explain::Explained;
+use crate::view::json::JSON_FORMAT;
+use crate::view::progress::summary::RunSummary;
+use crate::view::records::history::RunRecord;
+use crate::view::records::kept::{CleanReport, KeptBackup, PruneReport, Verified};
+
+#[derive(Serialize)]
+#[serde(tag = "type", rename_all = "kebab-case")]
+pub(crate) enum Output<'a> {
+    /// A plan: `plan`, `show`, `apply`, `rollback`, `restore`.
+    Plan {
+        cluster: &'a ClusterName,
+        /// Whether there is anything to do.
+        changes: bool,
+        /// How many members are created, started or changed.
+        members_changed: usize,
+        /// The digest of the plan, by which a run refers to it.
+        sha256: Sha256,
+        plan: &'a Plan,
+    },
+    /// The current state of the cluster: `status`.
+    Status {
+        /// Whether the cluster is healthy.
+        well: bool,
+        status: &'a Status,
+    },
+    /// Differences from the spec, and health problems: `drift`.
+    Drift {
+        /// The number of findings.
+        count: usize,
+        drift: &'a Drift,
+    },
+    /// What a webhook receives when the findings change: `drift -every`.
+    DriftChange {
+        cluster: &'a str,
+        /// RFC 3339.
+        at: String,
+        /// A one-line summary.
+        text: String,
+        sight: Reachability,
+        /// Why the check failed.
+        why: Option<&'a str>,
+        appeared: &'a [Finding],
+        gone: &'a [Finding],
+        /// The current number of findings, or null if the check failed.
+        count: Option<usize>,
+    },
+    /// The spec written for an existing cluster: `import`.
+    Import {
+        file: String,
+        cluster: &'a str,
+        version: &'a Version,
+        members: &'a [String],
+        /// What a plan reports other than "no changes", and permissions that the account lacks.
+        problems: &'a [String],
+    },
+    /// The available kinds of rollback, when none was chosen: `rollback`, `plan -rollback`.
+    RollbackChoices {
+        cluster: &'a ClusterName,
+        from: &'a Version,
+        to: &'a Version,
+        cluster_version: Minor,
+        points: Option<PointsOption<'a>>,
+        /// The reasons why there are no usable rollback points.
+        points_missing: &'a [String],
+        restore: Option<RestoreOption<'a>>,
+        /// How etcd can downgrade the cluster, if it can.
+        downgrade: Option<&'a str>,
+        /// The version to declare so that `apply` downgrades the cluster.
+        declare: Option<&'a Version>,
+    },
+    /// There is nothing to roll back: `rollback`, `plan -rollback`.
+    NothingToRollBack { cluster: &'a str, why: &'a str },
+    /// The reasons why there is no safe plan.
+    Refused { cluster: &'a str, count: usize, refusals: Vec<&'a Refusal> },
+    /// What has changed since a saved plan was made.
+    Stale {
+        /// A rule name for `explain`.
+        rule: &'a str,
+        count: usize,
+        differences: &'a [String],
+    },
+    /// The progress of a run.
+    Event {
+        /// RFC 3339.
+        at: String,
+        /// The event's log line, or empty if it has none.
+        message: String,
+        event: &'a Event,
+    },
+    /// The outcome of a run.
+    Summary { summary: &'a RunSummary },
+    /// The stored backups: `backup list`.
+    Backups {
+        count: usize,
+        backups: &'a [KeptBackup],
+        /// Directories that are not valid backups, each with the reason.
+        broken: Vec<String>,
+    },
+    /// The result of verifying backups: `backup verify`.
+    BackupVerify { count: usize, bad: usize, backups: &'a [Verified] },
+    /// Backups that were removed, or would be: `backup prune`.
+    BackupPrune { prune: &'a PruneReport },
+    /// A new backup: `backup`.
+    Backup { backup: &'a BackupSummary },
+    /// The stored runs: `runs`.
+    Runs { count: usize, runs: &'a [RunRecord] },
+    /// One run: `runs show`.
+    Run {
+        run: &'a RunRecord,
+        /// Whether the last line of the journal is incomplete because the controller died while writing it.
+        torn: bool,
+        journal: &'a [Line],
+        summary: Option<&'a RunSummary>,
+    },
+    /// The location of a run's report: `report`.
+    Report { run: &'a str, path: String, bytes: usize },
+    /// Leftover files on the hosts and the controller: `clean`.
+    Clean { clean: &'a CleanReport },
+    /// The state lock and its holder: `unlock`.
+    Unlock { state: LockState, holder: Option<&'a Holder>, unlocked: bool },
+    /// Errors and warnings in the spec: `validate`, and any command given an invalid spec.
+    Diagnostics { valid: bool, error_count: usize, warning_count: usize, diagnostics: Vec<DiagnosticEntry> },
+    /// Any other error, with hints.
+    Error {
+        /// A rule name for `explain`, if the error has one.
+        rule: Option<&'a str>,
+        message: &'a str,
+        todo: &'a [String],
+    },
+    /// The meaning of a name: `explain NAME`.
+    Explanation {
+        name: &'a str,
+        is: Explained<'a>,
+        /// The etcd versions and sources behind a rule about clusters.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        grounds: Option<Grounds>,
+    },
+    /// All names that can be explained: `explain`.
+    Names { names: Vec<NameEntry<'a>> },
+    /// The version of quorate: `version`.
+    Version {
+        version: &'a str,
+        /// The format of saved plans.
+        plan_format: u32,
+    },
+}
+
+impl Output<'_> {
+    /// The object with its `type` and `format`. Keys are sorted.
+    pub(crate) fn to_value(&self) -> Value {
+        #[derive(Serialize)]
+        struct Versioned<'a> {
+            format: u32,
+            #[serde(flatten)]
+            output: &'a Output<'a>,
+        }
+        serde_json::json!(Versioned { format: JSON_FORMAT, output: self })
+    }
+}
+
+/// Whether the cluster can be checked, compared with the previous check.
+#[derive(Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Reachability {
+    AsBefore,
+    Lost,
+    Back,
+}
+
+/// A rollback to the members' rollback points.
+#[derive(Serialize)]
+pub(crate) struct PointsOption<'a> {
+    pub set: &'a PointSet,
+    /// How many raft entries would be lost, if known.
+    pub lost_raft_entries: Option<u64>,
+    /// RFC 3339.
+    pub taken_last: &'a str,
+}
+
+/// A rollback by restoring a backup.
+#[derive(Serialize)]
+pub(crate) struct RestoreOption<'a> {
+    pub id: &'a str,
+    pub dir: &'a str,
+    /// RFC 3339.
+    pub taken_at: &'a str,
+    pub revision: Option<Revision>,
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum LockState {
+    Free,
+    Held,
+    /// A holder on another machine never released it.
+    Left,
+}
+
+#[derive(Serialize)]
+pub(crate) struct DiagnosticEntry {
+    pub severity: Level,
+    /// A rule name for `explain`.
+    pub rule: Option<String>,
+    pub summary: String,
+    pub help: Option<String>,
+    pub labels: Vec<Label>,
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Level {
+    Error,
+    Warning,
+    Advice,
+}
+
+/// A position in the spec. Lines and columns start at 1.
+#[derive(Serialize)]
+pub(crate) struct Label {
+    pub text: Option<String>,
+    /// Absent if the position is unknown, and null if the source has no name.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub file: Option<Option<String>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub line: Option<usize>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub column: Option<usize>,
+}
+
+#[derive(Serialize)]
+pub(crate) struct NameEntry<'a> {
+    pub name: &'a str,
+    pub what: &'a str,
+}
