@@ -1,4 +1,4 @@
-//! Backups of real etcd members that are written to all the while. Needs `QUORATE_TEST_ETCD`; skipped without it.
+//! Backups of real etcd members that are written to all the while. Needs `QUORATE_TEST_ETCD`.
 
 mod compaction;
 mod refused;
@@ -165,7 +165,7 @@ fn files(path: &Path) -> Vec<String> {
 }
 
 async fn backs_up_v3(live: &str, tools: &str, compare: V3Compare, expected: &str) {
-    let (Some(live), Some(tools)) = (release(live), release(tools)) else { return };
+    let (live, tools) = (release(live), release(tools));
     let scene = Scene::new(&live, &tools, &[]).await;
     for number in 0..200 {
         write(&scene.client, Api::V3, "key", number).await;
@@ -199,28 +199,32 @@ async fn backs_up_v3(live: &str, tools: &str, compare: V3Compare, expected: &str
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn v3_of_3_1_restored_under_3_2_by_a_digest_of_all_keys() {
     backs_up_v3("3.1.20", "3.2.32", V3Compare::Digest, "all keys at revision").await;
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn v3_of_3_3_restored_under_3_4_by_hash_kv() {
     backs_up_v3("3.3.27", "3.4.23", V3Compare::HashKv, "HashKV at revision").await;
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn v3_of_3_5_restored_under_3_6_by_etcdutl() {
     backs_up_v3("3.5.33", "3.6.14", V3Compare::HashKv, "HashKV at revision").await;
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn where_one_side_has_no_hash_kv_all_keys_are_read() {
     backs_up_v3("3.2.32", "3.2.32", V3Compare::HashKv, "all keys at revision").await;
 }
 
 /// A quiet cluster that was compacted to its newest revision: up to 3.4 that has no hash, and its keys can be read.
 async fn backs_up_what_was_compacted_to_its_end(live: &str) {
-    let Some(live) = release(live) else { return };
+    let live = release(live);
     let scene = Scene::new(&live, &live, &[]).await;
     for number in 0..5 {
         write(&scene.client, Api::V3, "key", number).await;
@@ -233,17 +237,19 @@ async fn backs_up_what_was_compacted_to_its_end(live: &str) {
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn compacted_to_its_end_on_3_3() {
     backs_up_what_was_compacted_to_its_end("3.3.27").await;
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn compacted_to_its_end_on_3_4() {
     backs_up_what_was_compacted_to_its_end("3.4.23").await;
 }
 
 async fn backs_up_v2(live: &str, tools: &str, with_snap: bool) {
-    let (Some(live), Some(tools)) = (release(live), release(tools)) else { return };
+    let (live, tools) = (release(live), release(tools));
     let snapshot_count = if with_snap { "1500" } else { "100000" };
     let scene = Scene::new(&live, &tools, &["--snapshot-count", snapshot_count]).await;
     for number in 0..if with_snap { 1600 } else { 100 } {
@@ -275,23 +281,26 @@ async fn backs_up_v2(live: &str, tools: &str, with_snap: bool) {
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn v2_of_2_1_restored_under_2_2() {
     backs_up_v2("2.1.1", "2.2.5", false).await;
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn v2_of_2_1_with_a_raft_snapshot() {
     backs_up_v2("2.1.1", "2.2.5", true).await;
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn v2_of_2_2_restored_under_2_3() {
     backs_up_v2("2.2.5", "2.3.8", true).await;
 }
 
 /// Both key spaces of a member with a raft snapshot: without the db, what is restored would panic at its start.
 async fn backs_up_both(live: &str, tools: &str, v3_keys: u64, busy: Api) {
-    let (Some(live), Some(tools)) = (release(live), release(tools)) else { return };
+    let (live, tools) = (release(live), release(tools));
     let mut options = vec!["--snapshot-count", "3000"];
     options.extend((version_of(&live) >= Version::new(3, 4, 0)).then_some("--enable-v2=true"));
     let scene = Scene::new(&live, &tools, &options).await;
@@ -313,34 +322,40 @@ async fn backs_up_both(live: &str, tools: &str, v3_keys: u64, busy: Api) {
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn both_of_3_1_without_v3_keys() {
     backs_up_both("3.1.20", "3.2.32", 0, Api::V2).await;
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn both_of_3_1_with_v3_keys() {
     backs_up_both("3.1.20", "3.2.32", 50, Api::V3).await;
 }
 
 /// From 3.3 on etcdctl puts a database into a v2 backup.
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn both_of_3_2_with_the_tools_of_3_3() {
     backs_up_both("3.2.32", "3.3.27", 50, Api::V2).await;
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn both_of_3_3_with_the_tools_of_3_4() {
     backs_up_both("3.3.27", "3.4.23", 50, Api::V3).await;
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn both_of_3_4_with_the_tools_of_3_5() {
     backs_up_both("3.4.23", "3.5.33", 50, Api::V2).await;
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn a_log_folder_of_its_own() {
-    let (Some(live), Some(tools)) = (release("2.2.5"), release("2.2.5")) else { return };
+    let (live, tools) = (release("2.2.5"), release("2.2.5"));
     let wal = tempfile::tempdir().unwrap();
     let wal_dir = wal.path().join("wal");
     let wal_dir = wal_dir.to_str().unwrap();
@@ -358,8 +373,9 @@ async fn a_log_folder_of_its_own() {
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn a_raft_snapshot_in_between_is_noticed() {
-    let (Some(live), Some(tools)) = (release("3.1.20"), release("3.2.32")) else { return };
+    let (live, tools) = (release("3.1.20"), release("3.2.32"));
     let scene = Scene::new(&live, &tools, &["--snapshot-count", "5"]).await;
     for number in 0..20 {
         write(&scene.client, Api::V2, "key", number).await;
@@ -374,8 +390,9 @@ async fn a_raft_snapshot_in_between_is_noticed() {
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn by_hash_alone_no_release_is_needed_and_older_ones_are_pruned() {
-    let Some(live) = release("3.1.20") else { return };
+    let live = release("3.1.20");
     let mut scene = Scene::new(&live, &live, &[]).await;
     scene.release_dir = "/nowhere".into();
     write(&scene.client, Api::V3, "key", 1).await;
@@ -405,9 +422,10 @@ fn listens_on(version: &Version) -> TrialListens {
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn a_snapshot_file_gives_its_version_its_revision_and_its_kind_of_keys() {
     for version in ["3.0.17", "3.3.27", "3.6.14"] {
-        let Some(etcd) = release(version) else { return };
+        let etcd = release(version);
         let scene = Scene::new(&etcd, &etcd, &[]).await;
         let decided = || async { scene.client.version().await.unwrap().cluster.ok_or("no cluster version") };
         crate::etcd::testing::eventually("the cluster version", Duration::from_secs(30), || async {

@@ -68,20 +68,12 @@ pub(crate) async fn eventually<T, E: std::fmt::Display, Fut: Future<Output = Res
 }
 
 /// Where real binaries are: `QUORATE_TEST_ETCD` names a folder with `VERSION/etcd` or `KEY/VERSION/etcd` in it.
-/// Without it the test is skipped, and says so.
-pub(crate) fn release(version: &str) -> Option<PathBuf> {
-    let Some(root) = std::env::var_os("QUORATE_TEST_ETCD") else {
-        println!("skipped: QUORATE_TEST_ETCD does not name a folder with real etcd {version}");
-        return None;
-    };
-    let root = PathBuf::from(root);
+pub(crate) fn release(version: &str) -> PathBuf {
+    let root = PathBuf::from(std::env::var_os("QUORATE_TEST_ETCD").expect("QUORATE_TEST_ETCD is not set"));
     let nested = std::fs::read_dir(&root).into_iter().flatten().flatten().map(|entry| entry.path());
     let found =
         std::iter::once(root.clone()).chain(nested).map(|dir| dir.join(version)).find(|dir| dir.join("etcd").is_file());
-    if found.is_none() {
-        println!("skipped: no etcd {version} below {}", root.display());
-    }
-    found
+    found.unwrap_or_else(|| panic!("no etcd {version} below {}", root.display()))
 }
 
 /// A real one-member cluster. Killed when dropped.

@@ -277,8 +277,9 @@ mod tests {
     }
 
     #[tokio::test]
+    #[ignore = "needs sshd"]
     async fn scripts_run_one_after_the_other_in_the_session_that_waits() {
-        let Some(sshd) = Sshd::start("") else { return };
+        let sshd = Sshd::start("");
         let host = sshd.connect().await;
         host.be_ready();
         let first = waiting(&host).await;
@@ -300,8 +301,9 @@ mod tests {
     }
 
     #[tokio::test]
+    #[ignore = "needs sshd"]
     async fn what_one_script_leaves_is_nothing_to_the_next() {
-        let Some(sshd) = Sshd::start("") else { return };
+        let sshd = Sshd::start("");
         let host = sshd.connect().await;
         host.be_ready();
         let first = waiting(&host).await;
@@ -326,8 +328,9 @@ mod tests {
     }
 
     #[tokio::test]
+    #[ignore = "needs sshd"]
     async fn a_session_that_ends_or_hangs_in_a_script_is_replaced() {
-        let Some(sshd) = Sshd::start("") else { return };
+        let sshd = Sshd::start("");
         let host = sshd.connect().await;
         host.be_ready();
         let first = waiting(&host).await;
@@ -349,8 +352,9 @@ mod tests {
     }
 
     #[tokio::test]
+    #[ignore = "needs sshd"]
     async fn a_session_that_ended_while_it_waited_does_no_harm() {
-        let Some(sshd) = Sshd::start("") else { return };
+        let sshd = Sshd::start("");
         let host = sshd.connect().await;
         host.be_ready();
         let mark = waiting(&host).await;
@@ -363,9 +367,10 @@ mod tests {
     }
 
     #[tokio::test]
+    #[ignore = "needs sshd"]
     async fn where_sessions_are_few_the_others_come_first() {
         for few in ["MaxSessions 1", "MaxSessions 2"] {
-            let Some(sshd) = Sshd::start(few) else { return };
+            let sshd = Sshd::start(few);
             let host = sshd.connect().await;
             host.be_ready();
             futures_util::future::join_all((0..4).map(|_| echoes(&host))).await;

@@ -53,11 +53,8 @@ fn local() -> Connection {
 
 /// Both kinds of host that this machine offers.
 async fn hosts() -> Vec<(Host, Option<Sshd>)> {
-    let mut hosts = vec![(Host::connect(&local(), Path::new("/nonexistent")).await.unwrap(), None)];
-    if let Some(sshd) = Sshd::start("") {
-        hosts.push((sshd.connect().await, Some(sshd)));
-    }
-    hosts
+    let sshd = Sshd::start("");
+    vec![(Host::connect(&local(), Path::new("/nonexistent")).await.unwrap(), None), (sshd.connect().await, Some(sshd))]
 }
 
 fn sha256(bytes: &[u8]) -> Sha256 {
@@ -72,6 +69,7 @@ const ECHO: Script = Script {
 };
 
 #[tokio::test]
+#[ignore = "needs sshd"]
 async fn hostile_arguments_arrive_as_they_are() {
     for (host, _sshd) in hosts().await {
         let expected: Vec<u8> = HOSTILE.iter().flat_map(|arg| [arg.as_bytes(), b"\0"].concat()).collect();
@@ -87,6 +85,7 @@ async fn hostile_arguments_arrive_as_they_are() {
 }
 
 #[tokio::test]
+#[ignore = "needs sshd"]
 async fn what_no_argument_can_hold_is_refused_before_anything_runs() {
     for (host, _sshd) in hosts().await {
         for command in [Command::new("echo", &["a\0b"]), Command::new("-c", &[]), Command::new("", &[])] {
@@ -97,6 +96,7 @@ async fn what_no_argument_can_hold_is_refused_before_anything_runs() {
 }
 
 #[tokio::test]
+#[ignore = "needs sshd"]
 async fn exit_codes_signals_and_locale_come_through() {
     for (host, _sshd) in hosts().await {
         let sh = |text: &str| Command::new("sh", &["-c", text]);
@@ -119,6 +119,7 @@ async fn exit_codes_signals_and_locale_come_through() {
 }
 
 #[tokio::test]
+#[ignore = "needs sshd"]
 async fn a_command_that_is_overdue_ends_on_its_host() {
     for (host, _sshd) in hosts().await {
         let dir = tempfile::tempdir().unwrap();
@@ -143,6 +144,7 @@ async fn wait_until(what: &str, done: impl Fn() -> bool) {
 }
 
 #[tokio::test]
+#[ignore = "needs sshd"]
 async fn endless_output_is_cut_off_and_the_command_ended() {
     for (host, _sshd) in hosts().await {
         let started = Instant::now();
@@ -156,6 +158,7 @@ async fn endless_output_is_cut_off_and_the_command_ended() {
 }
 
 #[tokio::test]
+#[ignore = "needs sshd"]
 async fn receive_streams_up_to_its_bound() {
     for (host, _sshd) in hosts().await {
         let command = Command::new("head", &["-c", "20000000", "/dev/zero"]);
@@ -169,6 +172,7 @@ async fn receive_streams_up_to_its_bound() {
 }
 
 #[tokio::test]
+#[ignore = "needs sshd"]
 async fn a_script_has_no_input_and_runs_whole_or_not_at_all() {
     for (host, _sshd) in hosts().await {
         let greedy = Script { text: "cat; echo after", ..ECHO };
@@ -190,6 +194,7 @@ async fn a_script_has_no_input_and_runs_whole_or_not_at_all() {
 }
 
 #[tokio::test]
+#[ignore = "needs sshd"]
 async fn a_big_file_arrives_whole_and_is_sent_once() {
     for (host, _sshd) in hosts().await {
         let dir = tempfile::tempdir().unwrap();
@@ -224,6 +229,7 @@ fn noise(length: u32) -> Vec<u8> {
 }
 
 #[tokio::test]
+#[ignore = "needs sshd"]
 async fn a_file_arrives_on_a_host_whose_dd_cannot_count_whole_pieces() {
     let dir = tempfile::tempdir().unwrap();
     let bin = dir.path().join("bin");
@@ -232,7 +238,7 @@ async fn a_file_arrives_on_a_host_whose_dd_cannot_count_whole_pieces() {
         .unwrap();
     std::fs::set_permissions(bin.join("dd"), std::os::unix::fs::PermissionsExt::from_mode(0o755)).unwrap();
     let environment = format!("SetEnv PATH={}:/usr/bin:/bin HOME={}", bin.display(), dir.path().display());
-    let Some(sshd) = Sshd::start(&environment) else { return };
+    let sshd = Sshd::start(&environment);
     let host = sshd.connect().await;
     let (source, target) = (dir.path().join("source"), dir.path().join("target"));
     let bytes = noise(5_000_000);
@@ -247,6 +253,7 @@ fn mode(path: &Path) -> u32 {
 }
 
 #[tokio::test]
+#[ignore = "needs sshd"]
 async fn a_file_with_another_digest_never_gets_its_name() {
     for (host, _sshd) in hosts().await {
         let dir = tempfile::tempdir().unwrap();
@@ -274,6 +281,7 @@ async fn a_file_with_another_digest_never_gets_its_name() {
 }
 
 #[tokio::test]
+#[ignore = "needs sshd"]
 async fn dials_what_listens_on_the_host() {
     for (host, _sshd) in hosts().await {
         for address in ["127.0.0.1", "localhost", "::1", "[::1]"] {
@@ -304,8 +312,9 @@ async fn dials_what_listens_on_the_host() {
 }
 
 #[tokio::test]
+#[ignore = "needs sshd"]
 async fn paths_that_ssh_would_expand_are_used_as_they_are() {
-    let Some(sshd) = Sshd::start("") else { return };
+    let sshd = Sshd::start("");
     for name in ["feature%2Fetcd", "100%", "%h", "${HOME} \"it's\" #1"] {
         let dir = sshd.path(name);
         std::fs::create_dir(&dir).unwrap();
@@ -341,6 +350,7 @@ async fn paths_that_ssh_would_expand_are_used_as_they_are() {
 }
 
 #[tokio::test]
+#[ignore = "needs sshd"]
 async fn a_port_where_nothing_listens_is_said_to_be_one() {
     for (host, _sshd) in hosts().await {
         let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
@@ -357,8 +367,9 @@ async fn a_port_where_nothing_listens_is_said_to_be_one() {
 }
 
 #[tokio::test]
+#[ignore = "needs sshd"]
 async fn host_and_user_keys_are_checked_and_the_fix_is_named() {
-    let Some(sshd) = Sshd::start("") else { return };
+    let sshd = Sshd::start("");
     let connect_error = async |ssh: Ssh| match sshd.connect_as(ssh).await {
         Err(error @ HostError::Connect { .. }) => error.to_string(),
         Err(other) => panic!("{other}"),
@@ -402,19 +413,19 @@ async fn host_and_user_keys_are_checked_and_the_fix_is_named() {
 }
 
 #[tokio::test]
+#[ignore = "needs sshd"]
 async fn what_a_login_shell_prints_is_not_the_commands_output() {
     let noise = "echo 'Welcome to m1'; printf 'no newline'; echo 'be careful' >&2; eval \"$SSH_ORIGINAL_COMMAND\"";
-    let Some(sshd) = Sshd::start(&format!("ForceCommand {noise}")) else { return };
+    let sshd = Sshd::start(&format!("ForceCommand {noise}"));
     let host = sshd.connect().await;
     let output = host.run(&Command::new("sh", &["-c", "printf 'a\\0b'; echo c >&2"])).await.unwrap();
     assert_eq!((output.stdout.as_slice(), output.stderr.as_slice()), (&b"a\0b"[..], &b"c\n"[..]));
 }
 
 #[tokio::test]
+#[ignore = "needs sshd"]
 async fn an_account_without_a_shell_is_told_from_a_command_that_fails() {
-    let Some(sshd) = Sshd::start("ForceCommand echo 'This account is currently not available.'; exit 1") else {
-        return;
-    };
+    let sshd = Sshd::start("ForceCommand echo 'This account is currently not available.'; exit 1");
     let host = sshd.connect().await;
     let error = host.run(&Command::new("true", &[])).await.unwrap_err();
     assert!(matches!(error, HostError::Access { .. }), "{error}");
@@ -422,9 +433,10 @@ async fn an_account_without_a_shell_is_told_from_a_command_that_fails() {
 }
 
 #[tokio::test]
+#[ignore = "needs sshd"]
 async fn sudo_is_used_and_its_refusals_are_told_apart() {
     let bin = tempfile::tempdir().unwrap();
-    let Some(sshd) = Sshd::start(&format!("SetEnv HOME=/ PATH={}:/usr/bin:/bin", bin.path().display())) else { return };
+    let sshd = Sshd::start(&format!("SetEnv HOME=/ PATH={}:/usr/bin:/bin", bin.path().display()));
     let with_sudo = |text: &str| {
         use std::os::unix::fs::PermissionsExt;
         let file = bin.path().join("sudo");
@@ -456,8 +468,9 @@ async fn sudo_is_used_and_its_refusals_are_told_apart() {
 }
 
 #[tokio::test]
+#[ignore = "needs sshd"]
 async fn a_command_whose_connection_is_killed_is_ended_there_and_the_connection_made_again() {
-    let Some(sshd) = Sshd::start("") else { return };
+    let sshd = Sshd::start("");
     let host = sshd.connect().await;
     let started = sshd.path("started");
     let text = "echo $$ > \"$1.part\"; mv \"$1.part\" \"$1\"; sleep 30";
@@ -479,8 +492,9 @@ async fn a_command_whose_connection_is_killed_is_ended_there_and_the_connection_
 }
 
 #[tokio::test]
+#[ignore = "needs sshd"]
 async fn a_connection_that_went_while_nothing_ran_is_made_again() {
-    let Some(sshd) = Sshd::start("") else { return };
+    let sshd = Sshd::start("");
     let host = sshd.connect().await;
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = listener.local_addr().unwrap().port();
@@ -498,8 +512,9 @@ async fn a_connection_that_went_while_nothing_ran_is_made_again() {
 }
 
 #[tokio::test]
+#[ignore = "needs sshd"]
 async fn a_host_that_stays_away_is_given_up_after_a_bounded_time() {
-    let Some(sshd) = Sshd::start("") else { return };
+    let sshd = Sshd::start("");
     let bound = Span::from_secs(4);
     let host = sshd.connect_as(Ssh { reconnect_for: bound, ..sshd.ssh() }).await.unwrap();
     sshd.end_sessions();
@@ -515,8 +530,9 @@ async fn a_host_that_stays_away_is_given_up_after_a_bounded_time() {
 }
 
 #[tokio::test]
+#[ignore = "needs sshd"]
 async fn a_host_that_takes_one_session_at_a_time_is_served_one_by_one() {
-    let Some(sshd) = Sshd::start("MaxSessions 1") else { return };
+    let sshd = Sshd::start("MaxSessions 1");
     let host = sshd.connect().await;
     let mut running = tokio::task::JoinSet::new();
     for number in 0..12 {
@@ -528,8 +544,9 @@ async fn a_host_that_takes_one_session_at_a_time_is_served_one_by_one() {
 }
 
 #[tokio::test]
+#[ignore = "needs sshd"]
 async fn the_connection_goes_with_its_last_clone() {
-    let Some(sshd) = Sshd::start("") else { return };
+    let sshd = Sshd::start("");
     let host = sshd.connect().await;
     let clone = host.clone();
     host.close().await;
@@ -551,8 +568,9 @@ async fn controller_that_is_killed() {
 }
 
 #[tokio::test]
+#[ignore = "needs sshd"]
 async fn a_killed_controller_leaves_no_connection_behind() {
-    let Some(sshd) = Sshd::start("") else { return };
+    let sshd = Sshd::start("");
     let ready = sshd.path("ready");
     let given = (Connection::Ssh(sshd.ssh()), sshd.path("sockets"), &ready);
     let mut controller = std::process::Command::new(std::env::current_exe().unwrap())
@@ -575,8 +593,9 @@ async fn a_killed_controller_leaves_no_connection_behind() {
 }
 
 #[tokio::test]
+#[ignore = "needs sshd"]
 async fn an_idle_connection_stays_open() {
-    let Some(sshd) = Sshd::start("") else { return };
+    let sshd = Sshd::start("");
     let host = sshd.connect().await;
     assert!(host.run(&Command::new("true", &[])).await.unwrap().success());
     // Longer than the master lingers once its controller is gone.
@@ -586,8 +605,9 @@ async fn an_idle_connection_stays_open() {
 }
 
 #[tokio::test]
+#[ignore = "needs sshd"]
 async fn times_of_connecting_and_of_a_command() {
-    let Some(sshd) = Sshd::start("") else { return };
+    let sshd = Sshd::start("");
     let started = Instant::now();
     let host = sshd.connect().await;
     let connected = started.elapsed();

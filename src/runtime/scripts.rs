@@ -99,11 +99,12 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "needs shellcheck"]
     fn shellcheck_finds_nothing() {
         for script in ALL {
-            if let Some((good, said)) = feed("shellcheck", &["-s", "sh", "-f", "gcc", "-"], script.text) {
-                assert!(good, "{}: {said}", script.name);
-            }
+            let (good, said) =
+                feed("shellcheck", &["-s", "sh", "-f", "gcc", "-"], script.text).expect("shellcheck is not installed");
+            assert!(good, "{}: {said}", script.name);
         }
     }
 }

@@ -12,7 +12,7 @@ async fn compact_all(client: &Client) {
 }
 
 async fn survives_constant_compaction(live: &str, compare: V3Compare) {
-    let Some(live) = release(live) else { return };
+    let live = release(live);
     let scene = Scene::new(&live, &live, &[]).await;
     for number in 0..100 {
         write(&scene.client, Api::V3, "key", number).await;
@@ -30,18 +30,21 @@ async fn survives_constant_compaction(live: &str, compare: V3Compare) {
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn a_backup_of_3_1_survives_constant_compaction() {
     survives_constant_compaction("3.1.20", V3Compare::Digest).await;
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn a_backup_of_3_6_survives_constant_compaction() {
     survives_constant_compaction("3.6.14", V3Compare::HashKv).await;
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn differences_are_found_after_the_revision_was_compacted() {
-    let Some(etcd) = release("3.1.20") else { return };
+    let etcd = release("3.1.20");
     let members = [RealMember::start(&etcd, &[]).await, RealMember::start(&etcd, &[]).await];
     let [copy, live] = [members[0].client(), members[1].client()];
     for number in 0..40 {
@@ -68,8 +71,9 @@ async fn differences_are_found_after_the_revision_was_compacted() {
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn a_follower_with_other_data_is_recorded_and_does_not_cost_the_backup() {
-    let Some(etcd) = release("3.2.32") else { return };
+    let etcd = release("3.2.32");
     let (scene, other) = (Scene::new(&etcd, &etcd, &[]).await, RealMember::start(&etcd, &[]).await);
     let (name, client) = ("m2".parse().unwrap(), other.client());
     write(&scene.client, Api::V3, "key", 1).await;
@@ -82,8 +86,9 @@ async fn a_follower_with_other_data_is_recorded_and_does_not_cost_the_backup() {
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn the_revision_of_a_snapshot_counts_compacted_deletions() {
-    let Some(etcd) = release("3.1.20") else { return };
+    let etcd = release("3.1.20");
     let scene = Scene::new(&etcd, &etcd, &[]).await;
     let last_record = scene.client.put(b"kept", b"").await.unwrap();
     scene.client.put(b"gone", b"").await.unwrap();

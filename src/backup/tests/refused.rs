@@ -16,8 +16,9 @@ use crate::etcd::{Client, Dialer, Endpoint, EtcdError};
 use crate::host::ByteStream;
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn what_cannot_be_is_refused_and_leaves_nothing() {
-    let (Some(live), Some(tools)) = (release("3.1.20"), release("3.2.32")) else { return };
+    let (live, tools) = (release("3.1.20"), release("3.2.32"));
     let mut scene = Scene::new(&live, &tools, &[]).await;
     write(&scene.client, Api::V3, "key", 1).await;
     let newer = V3Part { not_older_than: Some(Revision(1000)), compare: V3Compare::Digest };
@@ -80,8 +81,9 @@ async fn exchanged(live: &Path, tools: &Path) -> (Scene, Scene) {
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn a_copy_whose_hash_differs_is_refused_with_both_values() {
-    let Some(release) = release("3.4.23") else { return };
+    let release = release("3.4.23");
     let (scene, _other) = exchanged(&release, &release).await;
     let by_hash = V3Part { not_older_than: None, compare: V3Compare::HashKv };
     let error = scene.take("b1", |request| request.v3 = Some(by_hash)).await.unwrap_err();
@@ -90,8 +92,9 @@ async fn a_copy_whose_hash_differs_is_refused_with_both_values() {
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn a_copy_that_differs_is_refused_with_both_values() {
-    let (Some(live), Some(tools)) = (release("3.1.20"), release("3.2.32")) else { return };
+    let (live, tools) = (release("3.1.20"), release("3.2.32"));
     let (scene, _other) = exchanged(&live, &tools).await;
     let error = scene.take("b1", |_| {}).await.unwrap_err();
     let text = error.to_string();
@@ -169,8 +172,9 @@ fn mangling(port: u16, at: usize, mischief: Mischief) -> Client {
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn a_flipped_byte_and_a_cut_stream_are_refused() {
-    let (Some(live), Some(tools)) = (release("3.1.20"), release("3.2.32")) else { return };
+    let (live, tools) = (release("3.1.20"), release("3.2.32"));
     let mut scene = Scene::new(&live, &tools, &[]).await;
     let value = vec![b'x'; 200_000];
     scene.client.put(b"key", &value).await.unwrap();

@@ -26,8 +26,9 @@ fn processes_with(text: &str) -> Vec<u32> {
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn a_trial_ends_with_whoever_started_it() {
-    let Some(tools) = release("3.2.32") else { return };
+    let tools = release("3.2.32");
     let root = tempfile::tempdir().unwrap();
     let data_dir = root.path().join("data");
     let version = version_of(&tools);
@@ -50,8 +51,9 @@ async fn a_trial_ends_with_whoever_started_it() {
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn a_trial_that_does_not_start_shows_its_log() {
-    let Some(tools) = release("3.2.32") else { return };
+    let tools = release("3.2.32");
     let root = tempfile::tempdir().unwrap();
     let data_dir = root.path().join("data");
     std::fs::create_dir_all(data_dir.join("member/wal")).unwrap();
@@ -113,13 +115,12 @@ async fn backup_that_remembers(tools: &Path, peer: &OldPeer, into: &Path) {
 const CONTROLS: usize = 8;
 
 async fn dials_nobody(tools: &str) {
-    let Some(tools) = release(tools) else { return };
+    let tools = release(tools);
     let (version, root, peer) = (version_of(&tools), tempfile::tempdir().unwrap(), OldPeer::listen().await);
     let listens_on = listens_on(&version);
     let network = Network::apart(listens_on).await;
     if let Network::Shared { why } = &network {
-        println!("skipped: no network of its own can be had here: {why}");
-        return;
+        panic!("cannot create a network namespace: {why}");
     }
     let places = [root.path().join("apart"), root.path().join("shared")];
     backup_that_remembers(&tools, &peer, &places[0]).await;
@@ -149,11 +150,13 @@ async fn dials_nobody(tools: &str) {
 }
 
 #[tokio::test]
+#[ignore = "needs etcd and a network namespace"]
 async fn a_restored_copy_of_2_2_dials_no_old_peer() {
     dials_nobody("2.2.5").await;
 }
 
 #[tokio::test]
+#[ignore = "needs etcd and a network namespace"]
 async fn a_restored_copy_of_3_2_dials_no_old_peer() {
     dials_nobody("3.2.32").await;
 }

@@ -1,5 +1,5 @@
 //! Logging in to real etcd, from 3.0 to 3.7: who is let in, who is not, and that a restart is survived. Needs
-//! `QUORATE_TEST_ETCD`; skipped without it.
+//! `QUORATE_TEST_ETCD`.
 
 use std::time::Duration;
 
@@ -47,7 +47,7 @@ enum Snapshots {
 }
 
 async fn logs_in(version: &str, hash_kv: bool, snapshots: Snapshots) {
-    let Some(release) = release(version) else { return };
+    let release = release(version);
     let mut member = RealMember::start(&release, &[]).await;
     let port = member.place.client_port;
     let as_user = |user: &str, password: &str| {
@@ -108,42 +108,50 @@ async fn logs_in(version: &str, hash_kv: bool, snapshots: Snapshots) {
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn logs_in_to_3_1() {
     logs_in("3.1.20", false, Snapshots::ToRoot).await;
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn logs_in_to_3_2() {
     logs_in("3.2.32", false, Snapshots::ToRoot).await;
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn logs_in_to_3_3() {
     logs_in("3.3.27", true, Snapshots::ToRoot).await;
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn logs_in_to_3_4() {
     logs_in("3.4.23", true, Snapshots::ToRoot).await;
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn logs_in_to_3_5() {
     logs_in("3.5.33", true, Snapshots::ToRoot).await;
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn logs_in_to_3_6() {
     logs_in("3.6.14", true, Snapshots::ToRoot).await;
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn logs_in_to_3_7() {
     logs_in("3.7.1", true, Snapshots::ToRoot).await;
 }
 
 /// 3.0 says of a client without a user what it says of one without the right, and gives out snapshots and states to all.
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn logs_in_to_3_0() {
     logs_in("3.0.17", false, Snapshots::ToEverybody).await;
 }

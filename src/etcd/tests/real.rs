@@ -1,4 +1,4 @@
-//! The client against real etcd, from 2.1 to 3.7. Needs `QUORATE_TEST_ETCD`; skipped without it.
+//! The client against real etcd, from 2.1 to 3.7. Needs `QUORATE_TEST_ETCD`.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ async fn put_v2(client: &Client, count: usize) {
 }
 
 async fn speaks_v2(version: &str) {
-    let Some(release) = release(version) else { return };
+    let release = release(version);
     let member = RealMember::start(&release, &[]).await;
     let client = member.client();
     assert_eq!(client.version().await.unwrap().server.to_string(), version);
@@ -47,41 +47,48 @@ async fn speaks_v2(version: &str) {
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn speaks_v2_to_2_1() {
     speaks_v2("2.1.1").await;
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn speaks_v2_to_2_2() {
     speaks_v2("2.2.5").await;
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn speaks_v2_to_2_3() {
     speaks_v2("2.3.8").await;
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn speaks_v2_to_3_1() {
     speaks_v2("3.1.20").await;
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn speaks_v2_to_3_2() {
     speaks_v2("3.2.32").await;
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn a_2_x_member_has_no_v3() {
-    let Some(release) = release("2.1.1") else { return };
+    let release = release("2.1.1");
     let member = RealMember::start(&release, &[]).await;
     let error = member.client().status().await.unwrap_err();
     assert!(matches!(&error, EtcdError::Broken { .. }), "{error}");
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn from_3_4_on_v2_is_off() {
-    let Some(release) = release("3.4.23") else { return };
+    let release = release("3.4.23");
     let client_of = RealMember::start(&release, &[]).await;
     let client = client_of.client();
     for error in [
@@ -102,7 +109,7 @@ struct Has {
 }
 
 async fn speaks_v3(version: &str, has: Has) {
-    let Some(release) = release(version) else { return };
+    let release = release(version);
     let member = RealMember::start(&release, &[]).await;
     let client = member.client();
     let version: Version = version.parse().unwrap();
@@ -199,48 +206,57 @@ async fn snapshots(client: &Client) {
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn speaks_v3_to_3_0() {
     speaks_v3("3.0.17", Has { hash_kv: false, applied_index: false, downgrade: false }).await;
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn speaks_v3_to_3_1() {
     speaks_v3("3.1.20", Has { hash_kv: false, applied_index: false, downgrade: false }).await;
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn speaks_v3_to_3_2() {
     speaks_v3("3.2.32", Has { hash_kv: false, applied_index: false, downgrade: false }).await;
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn speaks_v3_to_3_3() {
     speaks_v3("3.3.27", Has { hash_kv: true, applied_index: false, downgrade: false }).await;
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn speaks_v3_to_3_4() {
     speaks_v3("3.4.23", Has { hash_kv: true, applied_index: true, downgrade: false }).await;
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn speaks_v3_to_3_5() {
     speaks_v3("3.5.33", Has { hash_kv: true, applied_index: true, downgrade: true }).await;
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn speaks_v3_to_3_6() {
     speaks_v3("3.6.14", Has { hash_kv: true, applied_index: true, downgrade: true }).await;
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn speaks_v3_to_3_7() {
     speaks_v3("3.7.1", Has { hash_kv: true, applied_index: true, downgrade: true }).await;
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn a_digest_is_read_in_pages_that_fit() {
-    let Some(release) = release("3.2.32") else { return };
+    let release = release("3.2.32");
     let member = RealMember::start(&release, &[]).await;
     let client = member.client();
     // The first page of 256 keys would be over 16 MB.
@@ -251,8 +267,9 @@ async fn a_digest_is_read_in_pages_that_fit() {
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn a_member_that_dies_and_comes_back_is_found_again() {
-    let Some(release) = release("3.2.32") else { return };
+    let release = release("3.2.32");
     let mut member = RealMember::start(&release, &[]).await;
     let client = member.client();
     client.put(b"a", b"1").await.unwrap();
@@ -268,7 +285,7 @@ async fn a_member_that_dies_and_comes_back_is_found_again() {
 
 /// The whole way: client certificate, gRPC by ALPN, HTTP beside it.
 async fn speaks_tls(version: &str, has_v3: bool) {
-    let Some(release) = release(version) else { return };
+    let release = release(version);
     let file = |name: &str| format!("{}/src/etcd/testdata/{name}", env!("CARGO_MANIFEST_DIR"));
     let (cert, key, ca) = (file("server.pem"), file("server.key"), file("ca.pem"));
     let options =
@@ -304,21 +321,25 @@ async fn speaks_tls(version: &str, has_v3: bool) {
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn speaks_tls_to_2_1() {
     speaks_tls("2.1.1", false).await;
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn speaks_tls_to_3_1() {
     speaks_tls("3.1.20", true).await;
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn speaks_tls_to_3_2() {
     speaks_tls("3.2.32", true).await;
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn speaks_tls_to_3_6() {
     speaks_tls("3.6.14", true).await;
 }

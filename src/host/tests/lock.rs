@@ -49,18 +49,19 @@ async fn assert_excludes(first: &Host, second: &Host) {
 }
 
 #[tokio::test]
+#[ignore = "needs sshd"]
 async fn a_second_one_is_refused_and_told_who_holds_it() {
     assert_excludes(&local().await, &local().await).await;
-    if let Some(sshd) = Sshd::start("") {
-        assert_excludes(&sshd.connect().await, &sshd.connect().await).await;
-        assert_excludes(&sshd.connect().await, &local().await).await;
-    }
+    let sshd = Sshd::start("");
+    assert_excludes(&sshd.connect().await, &sshd.connect().await).await;
+    assert_excludes(&sshd.connect().await, &local().await).await;
 }
 
 #[tokio::test]
+#[ignore = "needs sshd"]
 async fn a_host_that_allows_few_sessions_has_locks_as_well() {
     for most in [1, 2] {
-        let Some(sshd) = Sshd::start(&format!("MaxSessions {most}")) else { return };
+        let sshd = Sshd::start(&format!("MaxSessions {most}"));
         let host = sshd.connect().await;
         let dir = tempfile::tempdir().unwrap();
         let held = host.lock(&request(dir.path(), "alice")).await.unwrap();
@@ -75,13 +76,10 @@ async fn a_host_that_allows_few_sessions_has_locks_as_well() {
 }
 
 #[tokio::test]
+#[ignore = "needs sshd"]
 async fn the_loss_of_a_lock_is_seen() {
-    let mut hosts = vec![local().await];
     let sshd = Sshd::start("");
-    if let Some(sshd) = &sshd {
-        hosts.push(sshd.connect().await);
-    }
-    for host in hosts {
+    for host in [local().await, sshd.connect().await] {
         let dir = tempfile::tempdir().unwrap();
         let held = host.lock(&request(dir.path(), "alice")).await.unwrap();
         // Whoever has the file open, and only that.
@@ -100,8 +98,9 @@ async fn the_loss_of_a_lock_is_seen() {
 }
 
 #[tokio::test]
+#[ignore = "needs sshd"]
 async fn when_the_connection_goes_its_locks_go() {
-    let Some(sshd) = Sshd::start("") else { return };
+    let sshd = Sshd::start("");
     let host = sshd.connect().await;
     let dir = tempfile::tempdir().unwrap();
     let held = host.lock(&request(dir.path(), "alice")).await.unwrap();
@@ -243,13 +242,14 @@ fn a_silent_network_ends_it() {
 }
 
 #[test]
+#[ignore = "needs shellcheck"]
 fn shellcheck_finds_nothing() {
-    let child = Process::new("shellcheck")
+    let mut child = Process::new("shellcheck")
         .args(["-s", "sh", "-f", "gcc", "-"])
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
-        .spawn();
-    let Ok(mut child) = child else { return };
+        .spawn()
+        .expect("shellcheck is not installed");
     child.stdin.take().unwrap().write_all(SCRIPT.as_bytes()).unwrap();
     let output = child.wait_with_output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));

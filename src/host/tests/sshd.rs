@@ -21,12 +21,9 @@ pub(crate) struct Sshd {
 }
 
 impl Sshd {
-    /// Starts one, with `options` added to its configuration; `None`, with the reason printed, where it cannot be.
-    pub(crate) fn start(options: &str) -> Option<Self> {
-        if !Path::new(SSHD).exists() {
-            println!("skipped: there is no {SSHD}");
-            return None;
-        }
+    /// Starts one, with `options` added to its configuration.
+    pub(crate) fn start(options: &str) -> Self {
+        assert!(Path::new(SSHD).exists(), "{SSHD} is not installed");
         // As root, sshd wants its folder for privilege separation; packages make it at boot only.
         let _ = std::fs::create_dir_all("/run/sshd");
         let dir = tempfile::tempdir().unwrap();
@@ -62,7 +59,7 @@ impl Sshd {
                 .spawn()
                 .unwrap();
             if answers(port, &mut process) {
-                return Some(Self { dir, port, process });
+                return Self { dir, port, process };
             }
             let _ = process.kill();
             let _ = process.wait();

@@ -66,7 +66,7 @@ fn named_by_help(etcd: &Path) -> BTreeSet<String> {
 }
 
 fn the_parser_agrees(text: &str) {
-    let Some(release) = testing::release(text) else { return };
+    let release = testing::release(text);
     let etcd: PathBuf = release.join("etcd");
     let (knowledge, version) = (knowledge(), super::version(text));
     let (mut accepted, mut absent) = (Vec::new(), BTreeSet::new());
@@ -100,6 +100,7 @@ fn the_parser_agrees(text: &str) {
 macro_rules! the_parser_agrees {
     ($($name:ident $version:literal)*) => {$(
         #[test]
+        #[ignore = "needs etcd"]
         fn $name() {
             the_parser_agrees($version);
         }

@@ -36,7 +36,7 @@ fn is_there<T>(answer: Result<T, EtcdError>) -> bool {
 }
 
 async fn calls_are_answered_as_written(text: &str) {
-    let Some(release) = release(text) else { return };
+    let release = release(text);
     let (version, knowledge) = (version(text), knowledge());
     let features = knowledge.features(&version);
     // Where the v2 API is off unless asked for, it is asked for: what belongs to it can only be seen so.
@@ -78,6 +78,7 @@ async fn calls_are_answered_as_written(text: &str) {
 macro_rules! calls_are_answered_as_written {
     ($($name:ident $version:literal)*) => {$(
         #[tokio::test]
+        #[ignore = "needs etcd"]
         async fn $name() {
             calls_are_answered_as_written($version).await;
         }

@@ -38,7 +38,7 @@ async fn serves(member: &mut RealMember, client: &Client) -> bool {
 }
 
 async fn each_rule_is_as_written(text: &str) {
-    let Some(etcd) = release(text) else { return };
+    let etcd = release(text);
     let knowledge = knowledge();
     let running = version(text);
     let mut held = 0;
@@ -80,6 +80,7 @@ async fn each_rule_is_as_written(text: &str) {
 macro_rules! each_rule_is_as_written {
     ($($name:ident $version:literal)*) => {$(
         #[tokio::test]
+        #[ignore = "needs etcd"]
         async fn $name() {
             each_rule_is_as_written($version).await;
         }

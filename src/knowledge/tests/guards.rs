@@ -10,7 +10,7 @@ const MOVES: Duration = Duration::from_secs(30);
 const ENDS: Duration = Duration::from_secs(30);
 
 async fn the_old_binary_does_as_written(from: &str, to: &str) {
-    let (Some(old), Some(new)) = (release(from), release(to)) else { return };
+    let (old, new) = (release(from), release(to));
     let (from, to) = (version(from), version(to));
     let knowledge = knowledge();
     let rung = knowledge.rung(from.minor(), to.minor()).unwrap();
@@ -40,6 +40,7 @@ async fn the_old_binary_does_as_written(from: &str, to: &str) {
 macro_rules! the_old_binary_does_as_written {
     ($($name:ident $from:literal $to:literal)*) => {$(
         #[tokio::test]
+        #[ignore = "needs etcd"]
         async fn $name() {
             the_old_binary_does_as_written($from, $to).await;
         }

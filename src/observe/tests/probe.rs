@@ -433,11 +433,13 @@ fn looks_at_named_paths_only_when_asked_so() {
 }
 
 #[test]
+#[ignore = "needs shellcheck"]
 fn the_script_is_clean() {
-    let Ok(mut child) = Command::new("shellcheck").args(["-s", "sh", "-"]).stdin(Stdio::piped()).spawn() else {
-        eprintln!("shellcheck is not installed: not checked");
-        return;
-    };
+    let mut child = Command::new("shellcheck")
+        .args(["-s", "sh", "-"])
+        .stdin(Stdio::piped())
+        .spawn()
+        .expect("shellcheck is not installed");
     child.stdin.take().unwrap().write_all(SCRIPT.as_bytes()).unwrap();
     assert!(child.wait().unwrap().success());
 }
@@ -449,6 +451,7 @@ fn openssl(args: &[&str]) -> bool {
 }
 
 #[test]
+#[ignore = "needs openssl"]
 fn a_certificate_is_looked_at_with_the_eyes_of_the_members_account() {
     use std::os::unix::fs::PermissionsExt as _;
     // Another account has to get there: TMPDIR may be this one's alone.
@@ -460,9 +463,7 @@ fn a_certificate_is_looked_at_with_the_eyes_of_the_members_account() {
     let new = ["req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=etcd", "-days", "2"];
     let made = openssl(&[&new[..], &["-keyout", &key, "-out", &certificate]].concat())
         && openssl(&["genpkey", "-algorithm", "RSA", "-out", &other]);
-    if !made {
-        return;
-    }
+    assert!(made, "openssl failed or is not installed");
     write(root.join("shut/c.crt"), "");
     let mode = |path: &str, mode| std::fs::set_permissions(path, std::fs::Permissions::from_mode(mode)).unwrap();
     [&certificate, &behind].into_iter().for_each(|path| mode(path, 0o644));

@@ -1,4 +1,4 @@
-//! Looks at real clusters of plain processes on this machine. Needs `QUORATE_TEST_ETCD`; skipped without it.
+//! Looks at real clusters of plain processes on this machine. Needs `QUORATE_TEST_ETCD`.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -236,7 +236,7 @@ fn certificates(root: &Path) {
 }
 
 async fn looks_at(version: &str, way: Way) {
-    let Some(release) = release(version) else { return };
+    let release = release(version);
     let lab = Lab::start(version, &release, way);
     let observation = lab.settled().await;
     one_look_is_few_exchanges(&lab, way).await;
@@ -354,6 +354,7 @@ async fn goes_down(mut lab: Lab, before: &Observation) {
 macro_rules! looks_at {
     ($($name:ident: $version:literal, $way:ident;)+) => {
         $(#[tokio::test(flavor = "multi_thread")]
+        #[ignore = "needs etcd"]
         async fn $name() {
             looks_at($version, Way::$way).await;
         })+

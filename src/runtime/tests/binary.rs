@@ -245,10 +245,8 @@ async fn a_staged_file_with_another_digest_never_gets_in_place() {
 }
 
 #[tokio::test]
+#[ignore = "needs root"]
 async fn a_full_disk_is_found_before_the_stop_and_leaves_nothing_behind() {
-    if !is_root() {
-        return; // a small file system can only be mounted by root
-    }
     let bench = Bench::new().await;
     let mut b = binaries(&bench);
     let small = super::SmallDisk::mount(&bench.path("small"), "200k");
@@ -315,10 +313,8 @@ async fn a_kept_binary_that_is_damaged_is_never_put_back() {
 }
 
 #[tokio::test]
+#[ignore = "needs root"]
 async fn putting_back_needs_no_room_on_the_disk() {
-    if !is_root() {
-        return; // a small file system can only be mounted by root
-    }
     let bench = Bench::new().await;
     let small = super::SmallDisk::mount(&bench.path("small"), "4m");
     let on_disk = |name: &str| small.path.join(name).to_str().unwrap().to_owned();

@@ -235,10 +235,8 @@ async fn refuses_while_the_data_is_locked_or_not_whole() {
 }
 
 #[tokio::test]
+#[ignore = "needs root"]
 async fn a_full_disk_leaves_no_part_behind() {
-    if !is_root() {
-        return; // a small file system can only be mounted by root
-    }
     let bench = Bench::new().await;
     let mut site = data(&bench);
     let small = super::SmallDisk::mount(&bench.path("small"), "500k");

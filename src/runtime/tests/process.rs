@@ -315,10 +315,8 @@ async fn refuses_to_create_over_what_is_there() {
 }
 
 #[tokio::test]
+#[ignore = "needs root"]
 async fn a_member_on_a_disk_that_is_too_full_to_start_again_is_not_stopped() {
-    if !super::is_root() {
-        return; // a small file system can only be mounted by root
-    }
     let bench = Bench::new().await;
     let home = bench.stand_in(SERVES);
     let disk = super::SmallDisk::mount(&bench.path("run/m1/disk"), "80m");

@@ -13,11 +13,11 @@ use crate::units::Version;
 
 const LONG: Duration = Duration::from_secs(30);
 
-/// The folder of VERSION/etcd that tests may use, if there is one.
-pub(super) fn releases() -> Option<Vec<(Version, PathBuf)>> {
-    let dir = std::env::var_os("QUORATE_TEST_ETCD")?;
+/// The etcd binaries in `QUORATE_TEST_ETCD`, oldest first.
+pub(super) fn releases() -> Vec<(Version, PathBuf)> {
+    let dir = std::env::var_os("QUORATE_TEST_ETCD").expect("QUORATE_TEST_ETCD is not set");
     let mut found: Vec<(Version, PathBuf)> = std::fs::read_dir(dir)
-        .ok()?
+        .unwrap()
         .flatten()
         .filter_map(|entry| {
             let version = entry.file_name().to_str()?.parse().ok()?;
@@ -26,7 +26,8 @@ pub(super) fn releases() -> Option<Vec<(Version, PathBuf)>> {
         })
         .collect();
     found.sort();
-    Some(found)
+    assert!(found.len() >= 2, "QUORATE_TEST_ETCD must hold at least two versions");
+    found
 }
 
 pub(super) fn program(local: &Path) -> Program {
@@ -34,11 +35,9 @@ pub(super) fn program(local: &Path) -> Program {
 }
 
 #[tokio::test]
+#[ignore = "needs etcd"]
 async fn a_real_member_is_made_upgraded_and_taken_back() {
-    let Some(releases) = releases() else {
-        eprintln!("skipped: QUORATE_TEST_ETCD is not set");
-        return;
-    };
+    let releases = releases();
     for pair in releases.windows(2) {
         upgrade_one(&pair[0], &pair[1]).await;
     }

@@ -5,7 +5,7 @@ use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use super::{Bench, SmallDisk, is_root};
+use super::{Bench, SmallDisk};
 use crate::runtime::*;
 use crate::units::Bytes;
 
@@ -192,10 +192,8 @@ async fn a_data_directory_behind_a_link_is_replaced_where_it_really_is() {
 }
 
 #[tokio::test]
+#[ignore = "needs root"]
 async fn where_a_disk_is_mounted_what_is_in_it_is_replaced() {
-    if !is_root() {
-        return; // a file system can only be mounted by root
-    }
     let bench = Bench::new().await;
     let disk = SmallDisk::mount(&bench.path("m1/data"), "10m");
     let data = disk.path.to_str().unwrap().to_owned();

@@ -183,10 +183,8 @@ async fn where_nothing_is_yet_the_folder_is_made_beside_what_will_be() {
 }
 
 #[tokio::test]
+#[ignore = "needs root"]
 async fn too_little_room_is_told_before_anything_is_sent() {
-    if !is_root() {
-        return;
-    }
     let bench = Bench::new().await;
     let disk = super::SmallDisk::mount(&bench.path("run"), "1m");
     let wanted = wanted(&bench, TOOL);
@@ -196,10 +194,8 @@ async fn too_little_room_is_told_before_anything_is_sent() {
 }
 
 #[tokio::test]
+#[ignore = "needs root"]
 async fn where_a_disk_is_mounted_at_the_data_directory_what_is_in_it_is_made() {
-    if !is_root() {
-        return;
-    }
     let bench = Bench::new().await;
     let wanted = wanted(&bench, TOOL);
     let disk = super::SmallDisk::mount(wanted.site.data_dir.as_ref(), "200m");

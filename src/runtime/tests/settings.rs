@@ -5,7 +5,7 @@ use std::os::unix::fs::{PermissionsExt as _, symlink};
 
 use proptest::prelude::*;
 
-use super::{Bench, is_root};
+use super::Bench;
 use crate::observe::settings::{FileEdit, SettingsFile, SettingsKind};
 use crate::runtime::*;
 
@@ -111,10 +111,8 @@ async fn what_a_link_leads_to_changes_and_the_link_stays() {
 }
 
 #[tokio::test]
+#[ignore = "needs root"]
 async fn putting_back_needs_no_room_on_the_disk() {
-    if !is_root() {
-        return; // a small file system can only be mounted by root
-    }
     let bench = Bench::new().await;
     let small = super::SmallDisk::mount(&bench.path("small"), "4m");
     let on_disk = |name: &str| small.path.join(name).to_str().unwrap().to_owned();

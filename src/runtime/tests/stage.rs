@@ -113,10 +113,8 @@ async fn what_the_new_binary_refuses_or_cannot_do_is_told_apart() {
 }
 
 #[tokio::test]
+#[ignore = "needs root"]
 async fn a_file_system_without_execution_is_noticed() {
-    if !super::is_root() {
-        return; // mounting needs root
-    }
     let bench = Bench::new().await;
     let small = super::SmallDisk::mount(&bench.path("small"), "1m,noexec");
     let mut wanted = try_out(&bench, "echo 'etcd Version: 3.2.32'", &[]);

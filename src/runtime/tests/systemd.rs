@@ -24,11 +24,8 @@ struct Lab {
 }
 
 impl Lab {
-    async fn open() -> Option<Self> {
-        let Some(dir) = std::env::var_os("QUORATE_TEST_LAB").map(PathBuf::from) else {
-            eprintln!("skipped: QUORATE_TEST_LAB is not set");
-            return None;
-        };
+    async fn open() -> Self {
+        let dir = PathBuf::from(std::env::var_os("QUORATE_TEST_LAB").expect("QUORATE_TEST_LAB is not set"));
         let sockets = tempfile::Builder::new().prefix("q").tempdir_in("/tmp").unwrap();
         let ssh = Ssh {
             destination: "h1".into(),
@@ -42,7 +39,7 @@ impl Lab {
             become_: Become::Sudo,
         };
         let host = Host::connect(&Connection::Ssh(ssh), sockets.path()).await.unwrap();
-        Some(Self { host, _sockets: sockets })
+        Self { host, _sockets: sockets }
     }
 
     /// Runs a shell line on the host as root, for the world around the member.
@@ -94,16 +91,19 @@ fn running(outcome: StartOutcome) -> Started {
 }
 
 #[tokio::test]
+#[ignore = "needs etcd and a lab"]
 async fn a_member_is_made_upgraded_and_taken_back_under_systemd() {
-    let Some(lab) = Lab::open().await else { return };
-    let Some(releases) = releases() else { return };
+    let lab = Lab::open().await;
+    let releases = releases();
     let host = &lab.host;
     let unit = "quorate-real.service";
     lab.clear(unit, "/var/lib/quorate-real").await;
     lab.sh("rm -rf /usr/local/lib/quorate /opt/quorate-real; userdel quorate-real").await;
     let pair: Vec<_> =
         releases.iter().filter(|(v, _)| [(3, 1), (3, 2)].contains(&(v.minor().major(), v.minor().number()))).collect();
-    let [(old_version, old), (new_version, new)] = pair[..] else { return };
+    let [(old_version, old), (new_version, new)] = pair[..] else {
+        panic!("QUORATE_TEST_ETCD must hold one 3.1 and one 3.2")
+    };
 
     let runtime = Runtime::Systemd(Systemd {
         unit: unit.into(),
@@ -211,8 +211,9 @@ async fn a_member_is_made_upgraded_and_taken_back_under_systemd() {
 }
 
 #[tokio::test]
+#[ignore = "needs etcd and a lab"]
 async fn a_unit_that_dies_at_start_says_how_and_its_start_limit_is_cleared() {
-    let Some(lab) = Lab::open().await else { return };
+    let lab = Lab::open().await;
     let unit = "quorate-dies.service";
     let exec = "ExecStart=/opt/quorate-dies.service/etcd -c \"echo flag provided but not defined; exit 2\"";
     for restart in ["Restart=no", "Restart=always"] {
@@ -228,8 +229,9 @@ async fn a_unit_that_dies_at_start_says_how_and_its_start_limit_is_cleared() {
 }
 
 #[tokio::test]
+#[ignore = "needs etcd and a lab"]
 async fn without_a_restart_counter_a_crash_loop_is_not_taken_for_a_slow_start() {
-    let Some(lab) = Lab::open().await else { return };
+    let lab = Lab::open().await;
     let unit = "quorate-old.service";
     // The first process exits. The second is still starting when the unit is inspected.
     let exec =
@@ -248,8 +250,9 @@ async fn without_a_restart_counter_a_crash_loop_is_not_taken_for_a_slow_start() 
 }
 
 #[tokio::test]
+#[ignore = "needs etcd and a lab"]
 async fn a_stop_that_hangs_is_reported_and_a_changed_unit_file_noticed() {
-    let Some(lab) = Lab::open().await else { return };
+    let lab = Lab::open().await;
     let unit = "quorate-hangs.service";
     let exec = "ExecStart=/opt/quorate-hangs.service/etcd -c \"trap '' TERM; while [ ! -e /srv/quorate-hangs.service/go ]; do sleep 0.1; done\"";
     let site = lab.unit(unit, &["Restart=always", "TimeoutStopSec=60", exec]).await;
@@ -269,8 +272,9 @@ async fn a_stop_that_hangs_is_reported_and_a_changed_unit_file_noticed() {
 }
 
 #[tokio::test]
+#[ignore = "needs etcd and a lab"]
 async fn masked_and_unknown_units_are_refused_and_a_crash_is_named() {
-    let Some(lab) = Lab::open().await else { return };
+    let lab = Lab::open().await;
     let unit = "quorate-odd.service";
     let refusal = async |site: &Site| match start(&lab.host, site, LONG).await {
         Err(RuntimeError::Refused { refusal, .. }) => refusal,
@@ -287,8 +291,9 @@ async fn masked_and_unknown_units_are_refused_and_a_crash_is_named() {
 
 /// The drop-in of a unit that belongs to a package: made with its folder, and gone without a trace.
 #[tokio::test]
+#[ignore = "needs etcd and a lab"]
 async fn a_drop_in_of_ours_comes_and_goes() {
-    let Some(lab) = Lab::open().await else { return };
+    let lab = Lab::open().await;
     let (host, folder) = (&lab.host, "/etc/systemd/system/quorate-drop.service.d");
     let path = format!("{folder}/zz-quorate.conf");
     lab.sh(&format!("rm -rf {folder} /opt/quorate-drop")).await;

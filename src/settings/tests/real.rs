@@ -44,9 +44,10 @@ fn sample(flag: &Flag) -> &'static str {
 }
 
 #[test]
+#[ignore = "needs etcd"]
 fn each_version_reads_the_keys_that_are_known_of_it_as_they_are_written() {
     for text in ["3.0.17", "3.1.20", "3.2.32", "3.3.27", "3.4.23", "3.5.33", "3.6.14", "3.7.1"] {
-        let Some(release) = testing::release(text) else { continue };
+        let release = testing::release(text);
         let (etcd, version) = (release.join("etcd"), version(text));
         let mut all = NO_DATA.to_owned();
         for flag in KNOWLEDGE.flags().iter().filter(|flag| flag.versions.contains(&version) && flag.name != "data-dir")
@@ -69,9 +70,10 @@ fn bears_empty(etcd: &Path, keys: &[&str]) -> bool {
 }
 
 #[test]
+#[ignore = "needs etcd"]
 fn each_version_ends_on_just_the_empty_keys_that_are_known_of_it() {
     for text in ["3.4.23", "3.5.33", "3.6.14", "3.7.1"] {
-        let Some(release) = testing::release(text) else { continue };
+        let release = testing::release(text);
         let (etcd, version) = (release.join("etcd"), version(text));
         let of_rules = KNOWLEDGE.config_rules(&version).filter_map(|rule| match &rule.rule {
             ConfigRuleKind::ConfigKeysHaveValues { keys } => Some(keys),

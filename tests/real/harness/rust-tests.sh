@@ -15,8 +15,14 @@ for version in "${versions[@]}"; do
 done
 cd "$REPO"
 export QUORATE_TEST_ETCD=$WORK/etcd
-cargo test --locked --lib -- --nocapture etcd:: knowledge::tests::binaries knowledge::tests::calls knowledge::tests::guards knowledge::tests::demands backup:: observe::tests::real settings::tests::real runtime::tests::real >"$WORK/log" 2>&1 ||
+needs=("needs etcd")
+if unshare -n true 2>/dev/null || unshare -r -n true 2>/dev/null; then
+  needs+=("needs etcd and a network namespace")
+else
+  echo "note: skipped the tests that need a network namespace"
+fi
+"$TESTS/tools/ignored-tests" "${needs[@]}" >"$WORK/names"
+mapfile -t names <"$WORK/names"
+cargo test --locked --lib -- --nocapture --ignored --exact "${names[@]}" >"$WORK/log" 2>&1 ||
   fail "$(grep -E '^test .*FAILED|panicked|^failures' -A3 "$WORK/log" | tail -n 60)"
-# A room's test that skips itself for want of etcd would prove nothing.
-if grep 'skipped: .*QUORATE_TEST_ETCD' "$WORK/log"; then fail "tests on real etcd were skipped"; fi
 say "$(grep '^test result' "$WORK/log")"
