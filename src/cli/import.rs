@@ -135,8 +135,8 @@ fn asked(args: &ImportArgs) -> Result<Asked, Failure> {
             identity_file: args.identity.as_deref().map(absolute).transpose()?,
         }
     };
-    let targets = match (&reach, &run_by, args.hosts.as_slice()) {
-        (Reach::Local, RunBy::Unit(_), []) => vec![Target::unnamed_here()],
+    let targets = match (&reach, run_by.members_dir(), args.hosts.as_slice()) {
+        (Reach::Local, None, []) => vec![Target::unnamed_here()],
         (Reach::Ssh { .. }, _, []) => {
             return Err(Failure::Usage("no host is named: quorate import m1=10.0.0.11 …, or -local".to_owned()));
         }

@@ -22,12 +22,12 @@ pub struct AsLeft {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-struct StartedWith {
+pub(super) struct StartedWith {
     /// RFC 3339, UTC.
-    seen_at: String,
+    pub(super) seen_at: String,
     /// Of the unit file and its drop-ins.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    unit_sha256: Option<Sha256>,
+    pub(super) unit_sha256: Option<Sha256>,
     /// Options that etcd knows, and their values.
     options: BTreeMap<String, String>,
     /// The environment of the process could not be read, so `options` lacks what is set there.
@@ -45,10 +45,10 @@ impl StartedWith {
     /// Of one that answers: of another, half of it is not known.
     fn of(member: &Surveyed<'_>, seen_at: &str, knowledge: &Knowledge) -> Option<Self> {
         let (facts, etcd) = (member.facts()?, member.etcd()?);
-        let unit = member.host()?.unit.as_ref();
+        let service = member.host()?.service();
         Some(Self {
             seen_at: seen_at.to_owned(),
-            unit_sha256: unit.and_then(|unit| unit.sha256),
+            unit_sha256: service.and_then(|service| service.definition_sha256()),
             options: options_of(facts, knowledge),
             environment_unread: facts.environment_unread && facts.config_file.is_none(),
             binary: member.running_sha256().map(|sha256| (etcd.server_version.clone(), sha256)),
@@ -121,25 +121,11 @@ impl AsLeft {
     }
 }
 
-const HOW: &str = "put it back as it was; or, if it is meant, `quorate apply` takes it as it is";
+pub(super) const HOW: &str = "put it back as it was; or, if it is meant, `quorate apply` takes it as it is";
 
-fn known<'a>(input: &'a Input<'_>, member: &Surveyed<'_>) -> Result<&'a StartedWith, String> {
+pub(super) fn known<'a>(input: &'a Input<'_>, member: &Surveyed<'_>) -> Result<&'a StartedWith, String> {
     let as_left = input.memory.as_left.as_ref().and_then(|as_left| as_left.members.get(&member.view.name));
     as_left.ok_or_else(|| "no look before this one is remembered".to_owned())
-}
-
-pub fn unit(input: &Input<'_>, member: &Surveyed<'_>) -> Judged {
-    let before = known(input, member)?;
-    let unit = member.host().and_then(|host| host.unit.as_ref()).ok_or("systemd does not answer on its host")?;
-    let (Some(then), Some(now)) = (before.unit_sha256, unit.sha256) else {
-        return Err("its unit file cannot be read".to_owned());
-    };
-    one((then != now).then(|| {
-        let declared =
-            format!("{} as it was on {} (sha256 {})", unit.name, whole_second(&before.seen_at), then.short());
-        let found = format!("it, or a drop-in of it, was changed since (sha256 {})", now.short());
-        Words::new(declared, found).todo(format!("see `systemctl cat {}` on its host; {HOW}", unit.name))
-    }))
 }
 
 /// What it runs, by the digest: another build of the same version.

@@ -7,15 +7,14 @@ use crate::drift::cluster::{agreed_list, is_without_data};
 use crate::drift::judge::{Judge, Judged, Words, one};
 use crate::drift::memory::shown;
 use crate::drift::status::quota;
-use crate::drift::{CertificateEnd, Check, Input, RunOutcome, as_left};
+use crate::drift::{CertificateEnd, Check, Input, RunOutcome, as_left, runtimes};
 use crate::observe::inventory::{
     CertificateFacts, EtcdFacts, EtcdProcess, HostFacts, MemberFacts, NOT_ASKED, NOT_LET_IN, UNKNOWN_FILE_SYSTEM,
-    UnitFacts,
 };
 use crate::plan::survey::{Standing, Survey, Surveyed};
 use crate::plan::{DISK_HEADROOM, QUOTA_SHARE_PERCENT, cure_of_not_asked};
 use crate::settings::{is_as_declared, live};
-use crate::spec::model::{Runtime, SettingsPolicy, Systemd};
+use crate::spec::model::SettingsPolicy;
 use crate::units::{Sha256, Version};
 
 pub fn check(input: &Input<'_>, survey: &Survey<'_>, member: &Surveyed<'_>, judge: &mut Judge) {
@@ -37,15 +36,8 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, member: &Surveyed<'_>, judg
     take(Check::VersionAsDeclared, version(input, member));
     take(Check::BinaryOnDisk, binary_too_old(input, survey, member).unwrap_or_else(|| binary_on_disk(member)));
     take(Check::BinaryOfRelease, binary_of_release(input, survey, member));
-    match &input.cluster.runtime_of(&member.view.name) {
-        Runtime::Systemd(systemd) => {
-            take(Check::UnitLoaded, unit_loaded(member));
-            take(Check::UnitReloaded, unit_reloaded(member));
-            take(Check::UnitEnabled, unit_enabled(member));
-            take(Check::MemberInUnit, in_unit(systemd, member));
-            take(Check::UnitUnchanged, after_runs(input).and_then(|()| as_left::unit(input, member)));
-        }
-        Runtime::Process(_) => take(Check::MemberInFolder, in_folder(member)),
+    for (check, judged) in runtimes::checks(input, member) {
+        take(check, judged);
     }
     take(Check::SettingsAsDeclared, settings(input, member));
     let options = after_runs(input).and_then(|()| as_left::options(input, member, facts(member)?));
@@ -75,11 +67,11 @@ pub fn certificate_ends(survey: &Survey<'_>) -> Vec<CertificateEnd> {
     survey.members.iter().flat_map(of).collect()
 }
 
-fn host<'a>(member: &Surveyed<'a>) -> Result<&'a HostFacts, String> {
+pub(super) fn host<'a>(member: &Surveyed<'a>) -> Result<&'a HostFacts, String> {
     member.host().ok_or_else(|| "its host cannot be seen".to_owned())
 }
 
-fn facts<'a>(member: &Surveyed<'a>) -> Result<&'a MemberFacts, String> {
+pub(super) fn facts<'a>(member: &Surveyed<'a>) -> Result<&'a MemberFacts, String> {
     host(member)?;
     member.facts().ok_or_else(|| "the member is not found on its host".to_owned())
 }
@@ -141,14 +133,7 @@ fn running(member: &Surveyed<'_>) -> Judged {
         return Ok(Vec::new());
     }
     let host = host(member)?;
-    let state = match (&host.unit, &host.managed) {
-        (Some(unit), _) => format!(
-            "; {} is {} ({}); its log: journalctl -u {}",
-            unit.name, unit.active_state, unit.sub_state, unit.name
-        ),
-        (None, Some(managed)) => format!("; its log: {}/log", managed.dir),
-        (None, None) => String::new(),
-    };
+    let state = host.service().map(|service| format!("; {}", service.describe_stopped())).unwrap_or_default();
     let ended = host.ended.as_ref().map(|ended| format!(": {ended}")).unwrap_or_default();
     one(Some(Words::new("the member runs", format!("no process of {} runs{ended}{state}", facts.binary.path))))
 }
@@ -338,61 +323,6 @@ fn binary_of_the_others(survey: &Survey<'_>, member: &Surveyed<'_>) -> Result<Op
     Ok(Some(vec![Words::new(declared, format!("the process runs sha256 {}", own.short()))]))
 }
 
-fn unit<'a>(member: &Surveyed<'a>) -> Result<&'a UnitFacts, String> {
-    host(member)?.unit.as_ref().ok_or_else(|| "systemd does not answer on its host".to_owned())
-}
-
-fn unit_loaded(member: &Surveyed<'_>) -> Judged {
-    let host = host(member)?;
-    if !host.systemd {
-        let found = format!("systemd is not what runs {}", host.hostname);
-        return one(Some(Words::new("the member's unit can be started", found)));
-    }
-    let unit = unit(member)?;
-    one((unit.load_state != "loaded")
-        .then(|| Words::new(format!("{} can be started", unit.name), format!("it is {}", unit.load_state))))
-}
-
-fn unit_reloaded(member: &Surveyed<'_>) -> Judged {
-    let unit = unit(member)?;
-    one(unit.need_daemon_reload.then(|| {
-        Words::new(
-            format!("systemd has read {} as it is on disk", unit.name),
-            "it was changed on disk and not read again",
-        )
-    }))
-}
-
-fn unit_enabled(member: &Surveyed<'_>) -> Judged {
-    let unit = unit(member)?;
-    one((unit.file_state == "disabled").then(|| {
-        Words::new(format!("{} is enabled", unit.name), "it is disabled: after a reboot the member stays down")
-    }))
-}
-
-fn in_unit(systemd: &Systemd, member: &Surveyed<'_>) -> Judged {
-    // Declared by an alias, it runs under the unit's own name.
-    let own = unit(member)?.name.as_str();
-    let Standing::Serving { running, .. } = member.standing else { return Err(silent(member)) };
-    let runs_it = running.and_then(|process| process.unit.as_deref());
-    if runs_it.is_some_and(|unit| unit == systemd.unit || unit == own) {
-        return Ok(Vec::new());
-    }
-    let found = match running {
-        Some(process) => format!("pid {} belongs to {}", process.pid, process.owner()),
-        None => "it answers, and no process of the unit runs".to_owned(),
-    };
-    one(Some(Words::new(format!("the member is run by {}", systemd.unit), found)))
-}
-
-fn in_folder(member: &Surveyed<'_>) -> Judged {
-    let facts = facts(member)?;
-    let Standing::Serving { running, .. } = member.standing else { return Err(silent(member)) };
-    one(running.is_none().then(|| {
-        Words::new(format!("the member is run from {}", facts.binary.path), "it answers, and no such process runs")
-    }))
-}
-
 fn settings(input: &Input<'_>, member: &Surveyed<'_>) -> Judged {
     let facts = facts(member)?;
     let (guessed, known): (Vec<_>, Vec<_>) =
@@ -416,7 +346,7 @@ fn settings(input: &Input<'_>, member: &Surveyed<'_>) -> Judged {
 }
 
 /// A run that was cut off has changed members, and nobody has seen them at its end.
-fn after_runs(input: &Input<'_>) -> Result<(), String> {
+pub(super) fn after_runs(input: &Input<'_>) -> Result<(), String> {
     match &input.memory.last_run {
         Ok(Some(run)) if run.outcome == RunOutcome::UnderWay => Err("a run is under way, and may change it".to_owned()),
         Ok(Some(run)) if run.outcome != RunOutcome::Succeeded && !input.memory.is_settled(run) => {

@@ -14,6 +14,7 @@ mod judge;
 pub(crate) mod latest;
 mod memory;
 mod restart;
+mod runtimes;
 pub mod status;
 #[cfg(test)]
 pub(crate) mod tests;

@@ -78,7 +78,9 @@ fn judged(check: Check, member: &Surveyed<'_>, refusals: Vec<&Refusal>) -> Judge
         }
         let needs_root = match check {
             Check::NoForcedCluster | Check::DataAtNextStart => facts.environment_unread && facts.config_file.is_none(),
-            Check::StartPermitted => host.unprivileged && host.unit.is_some(),
+            Check::StartPermitted => {
+                host.unprivileged && host.service().is_some_and(|service| service.needs_root_to_inspect())
+            }
             _ => !unchecked.is_empty(),
         };
         if needs_root {

@@ -6,9 +6,9 @@ use time::OffsetDateTime;
 use crate::drift::checks::Nature;
 use crate::drift::{self, Check, Finding, Memory};
 use crate::knowledge::Knowledge;
-use crate::observe::inventory::{EtcdFacts, HostFacts, Inventory, MemberFacts, kept_silent};
+use crate::observe::inventory::{EtcdFacts, Inventory, kept_silent};
 use crate::plan::survey::{Standing, Survey, Surveyed};
-use crate::spec::model::{Cluster, DriftPolicy, Runtime};
+use crate::spec::model::{Cluster, DriftPolicy};
 use crate::units::{
     Advised, Bytes, ClusterId, ClusterName, MemberId, MemberName, RaftIndex, RaftTerm, Revision, Version,
 };
@@ -260,7 +260,7 @@ fn member(cluster: &Cluster, survey: &Survey<'_>, member: &Surveyed<'_>, knowled
         db_size_in_use: etcd.and_then(|etcd| etcd.db_size_in_use),
         quota: quota(member, knowledge),
         alarms: alarms(survey, member),
-        runs_by: member.host().and_then(|host| runs_by(&cluster.runtime, host, facts)),
+        runs_by: member.host().and_then(|host| host.service()?.describe_status(facts.is_some())),
         pid: process.map(|process| process.pid),
         data_dir: facts.map(|facts| facts.data_dir.path.clone()),
         data_dir_free: facts.map(|facts| facts.data_dir.free),
@@ -281,19 +281,4 @@ fn alarms(survey: &Survey<'_>, member: &Surveyed<'_>) -> Vec<String> {
     kinds.sort();
     kinds.dedup();
     kinds
-}
-
-fn runs_by(runtime: &Runtime, host: &HostFacts, facts: Option<&MemberFacts>) -> Option<String> {
-    match runtime {
-        Runtime::Systemd(_) => {
-            let unit = host.unit.as_ref()?;
-            let reload = if unit.need_daemon_reload { ", changed on disk and not read again" } else { "" };
-            let enabled = if unit.file_state.is_empty() { unit.load_state.as_str() } else { unit.file_state.as_str() };
-            Some(format!("{}, {} ({}), {enabled}{reload}", unit.name, unit.active_state, unit.sub_state))
-        }
-        Runtime::Process(_) => {
-            facts?;
-            host.managed.as_ref().map(|managed| format!("a process of {}", managed.dir))
-        }
-    }
 }

@@ -27,7 +27,7 @@ pub(super) fn denial(view: &MemberView, asked: &Asked) -> Option<String> {
         return Some(explained(seen, &to_log_in(asked)));
     }
     if host.unprivileged {
-        if !is_running && host.unit.as_ref().is_some_and(|unit| unit.active_state == "active") {
+        if !is_running && host.service().is_some_and(|service| service.is_reported_running()) {
             return Some(explained("the unit is active, but this account cannot see its process", as_root(asked)));
         }
         if host.member.as_ref().is_some_and(|facts| facts.environment_unread && facts.config_file.is_none()) {

@@ -3,8 +3,8 @@
 use std::str::FromStr;
 
 use super::runner::{name_by_processes, nobody, note_runners, somebody_serves};
-use super::text::{client, connection, password, quoted, runtime};
-use super::{Asked, ImportError, Reach, RunBy};
+use super::text::{client, connection, password, quoted};
+use super::{Asked, ImportError, Reach};
 use crate::observe::inventory::{Inventory, ListedMember};
 use crate::plan::host_of;
 use crate::plan::survey::Survey;
@@ -129,7 +129,7 @@ pub fn draft(asked: &Asked, state_dir: &str) -> String {
     out.push_str(&format!("cluster {} {{\n  version = \"0.0.0\"\n", quoted(asked.cluster.as_str())));
     out.push_str(&client(asked));
     out.push_str(&connection(&asked.reach));
-    out.push_str(&runtime(&asked.run_by));
+    out.push_str(&asked.run_by.spec_block());
     for (place, target) in asked.targets.iter().enumerate() {
         // On this machine an address is only what makes a member another one than the others.
         let address = match asked.reach {
@@ -244,7 +244,7 @@ fn unnamed(
     };
     let beside = (0..inventory.members.len()).find(same_address).and_then(|place| asked.targets.get(place));
     let target = match (&asked.reach, beside, address) {
-        (Reach::Local, ..) if matches!(asked.run_by, RunBy::Folder(_)) => Target::unnamed_here(),
+        (Reach::Local, ..) if asked.run_by.members_dir().is_some() => Target::unnamed_here(),
         (Reach::Local, ..) => {
             let seen = format!("member {name} at {} is on another host", listed.peer_urls.join(", "));
             return Err(ImportError(vec![seen, "name the hosts, to look at them by ssh".to_owned()]));

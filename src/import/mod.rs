@@ -70,16 +70,6 @@ pub struct Asked {
     pub certificates: Vec<(&'static str, String)>,
 }
 
-impl Asked {
-    /// The unit that runs the member of a host, as far as it is known.
-    fn unit_of<'a>(&'a self, target: &'a Target) -> Option<&'a str> {
-        match &self.run_by {
-            RunBy::Unit(usual) => Some(target.unit.as_ref().unwrap_or(usual)),
-            RunBy::Folder(_) => None,
-        }
-    }
-}
-
 /// Why there is no spec, a sentence each; one may bring its own advice.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("no spec can be made of what was seen: {}", together(.0))]

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use super::text::quoted;
 use super::{Asked, ImportError, RunBy, Target, access};
 use crate::observe::inventory::{EtcdProcess, HostFacts, Inventory, MemberView};
 use crate::plan::IN_A_CONTAINER;
@@ -12,6 +13,37 @@ use crate::units::MemberName;
 /// To stop that unit would be to lock everybody out.
 const OF_PEOPLE: [&str; 10] =
     ["ssh.", "sshd.", "ssh@", "sshd@", "dropbear.", "cron.", "crond.", "atd.", "user@", "console-getty."];
+
+impl RunBy {
+    /// The directory that holds one subdirectory per member, if the runtime has one. Several members can then share a host.
+    pub(crate) fn members_dir(&self) -> Option<&str> {
+        match self {
+            Self::Folder(dir) => Some(dir),
+            Self::Unit(_) => None,
+        }
+    }
+
+    /// The `runtime` block of the imported spec.
+    pub(super) fn spec_block(&self) -> String {
+        match self {
+            Self::Unit(unit) => format!(
+                "  # Unit and flags are left as they are.\n  runtime \"systemd\" {{\n    unit = {}\n    adopt = true\n  }}\n",
+                quoted(unit)
+            ),
+            Self::Folder(dir) => format!("  runtime \"process\" {{\n    dir = {}\n  }}\n", quoted(dir)),
+        }
+    }
+}
+
+impl Asked {
+    /// The unit that runs the member of a host, as far as it is known.
+    pub(super) fn unit_of<'a>(&'a self, target: &'a Target) -> Option<&'a str> {
+        match &self.run_by {
+            RunBy::Unit(usual) => Some(target.unit.as_ref().unwrap_or(usual)),
+            RunBy::Folder(_) => None,
+        }
+    }
+}
 
 fn own_unit(process: &EtcdProcess) -> Option<&str> {
     let unit = process.unit.as_deref().filter(|unit| unit.ends_with(".service"))?;

@@ -6,7 +6,7 @@ use super::access::{is_data_dir_known, missing_rights};
 use super::draft::of_target;
 use super::runner::nobody;
 use super::settings::{ImportedSettings, select_settings};
-use super::{Asked, BecomeSudo, ImportError, PASSWORD, Reach, RunBy, Target, version};
+use super::{Asked, BecomeSudo, ImportError, PASSWORD, Reach, Target, version};
 use crate::knowledge::Knowledge;
 use crate::observe::inventory::{EtcdFacts, Inventory, MemberFacts, MemberView};
 use crate::plan::host_of;
@@ -46,7 +46,7 @@ pub fn spec_text(asked: &Asked, inventory: &Inventory, knowledge: &Knowledge) ->
     }
     out.push_str(&connection(&asked.reach));
     out.push('\n');
-    out.push_str(&stored(runtime(&asked.run_by), inventory));
+    out.push_str(&stored(asked.run_by.spec_block(), inventory));
     out.push('\n');
     if let Some(url) = &asked.release_url {
         // `${version}` and `${arch}` in it are meant.
@@ -135,16 +135,6 @@ fn stored(runtime: String, inventory: &Inventory) -> String {
     )
 }
 
-pub(super) fn runtime(run_by: &RunBy) -> String {
-    match run_by {
-        RunBy::Unit(unit) => format!(
-            "  # Unit and flags are left as they are.\n  runtime \"systemd\" {{\n    unit = {}\n    adopt = true\n  }}\n",
-            quoted(unit)
-        ),
-        RunBy::Folder(dir) => format!("  runtime \"process\" {{\n    dir = {}\n  }}\n", quoted(dir)),
-    }
-}
-
 fn write_member(out: &mut String, asked: &Asked, view: &MemberView, target: &Target) -> Result<(), ImportError> {
     let (Some(etcd), Some(facts)) = (view.etcd.known(), facts(view)) else {
         return Err(ImportError(vec![nobody(view, Some(target), asked)]));
@@ -167,7 +157,7 @@ fn write_member(out: &mut String, asked: &Asked, view: &MemberView, target: &Tar
         }
     }
     let data_dir = &facts.data_dir.path;
-    let is_usual = matches!(&asked.run_by, RunBy::Folder(dir) if *data_dir == format!("{dir}/{}/data", view.name));
+    let is_usual = asked.run_by.members_dir().is_some_and(|dir| *data_dir == format!("{dir}/{}/data", view.name));
     if !is_usual && is_data_dir_known(facts) {
         out.push_str(&format!("    data_dir = {}\n", quoted(data_dir)));
     }

@@ -8,23 +8,23 @@ use crate::knowledge::Knowledge;
 use crate::observe::answer::{Answer, DataDir, End, Point, Process};
 use crate::observe::certificates;
 use crate::observe::inventory::{
-    BinaryFacts, CertificateFacts, DataDirFacts, EtcdProcess, HostFacts, ManagedProcess, MemberFacts, NextStart,
-    RollbackPointFacts, Room, SnapFile, UNKNOWN_FILE_SYSTEM,
+    BinaryFacts, CertificateFacts, DataDirFacts, EtcdProcess, HostFacts, MemberFacts, NextStart, RollbackPointFacts,
+    Room, SnapFile, UNKNOWN_FILE_SYSTEM,
 };
 use crate::observe::member::{
-    AUTHORITIES, CERTIFICATES, Declared, Resolved, Setup, declared_data_dir, new_binary, resolve, version_of,
+    AUTHORITIES, CERTIFICATES, Declared, Resolved, Setup, declared_data_dir, resolve, version_of,
 };
 use crate::observe::options::Sources;
+use crate::observe::runtimes::{observer, text_file};
 use crate::observe::settings::{SettingsFile, SettingsKind, read_note};
 use crate::observe::text;
 use crate::observe::wal;
-use crate::spec::model::Runtime;
 use crate::units::{Bytes, ClusterId, MemberId, MemberName, RaftIndex, Sha256, Version, absolute};
 
 /// Puts together what was seen of the host.
 pub fn host_facts(answer: &Answer, setup: &Setup, declared: &Declared<'_>, now: OffsetDateTime) -> HostFacts {
     let mut notes = setup.notes.clone();
-    let facts = match member_facts(answer, setup, declared.knowledge, now) {
+    let facts = match member_facts(answer, setup, declared, now) {
         Some(Ok(facts)) => Some(facts),
         Some(Err(why)) => {
             notes.push(why);
@@ -32,17 +32,8 @@ pub fn host_facts(answer: &Answer, setup: &Setup, declared: &Declared<'_>, now: 
         }
         None => None,
     };
-    let managed = answer.managed.as_ref().map(|managed| ManagedProcess {
-        dir: managed.home.clone(),
-        pid: setup.pid,
-        args: Sources { args: managed.args.clone().unwrap_or_default(), environment: Vec::new() }.shown_args(),
-    });
-    let unit = match declared.runtime {
-        Runtime::Systemd(_) => answer.unit.as_ref().map(|unit| unit.properties.facts(unit.sha256)),
-        Runtime::Process(_) => None,
-    };
     let left = declared_data_dir(declared.member, declared.runtime);
-    HostFacts {
+    let mut host = HostFacts {
         hostname: answer.hostname.clone(),
         arch: arch(&answer.machine),
         os: answer.os.clone(),
@@ -52,8 +43,8 @@ pub fn host_facts(answer: &Answer, setup: &Setup, declared: &Declared<'_>, now: 
             .iter()
             .filter_map(|process| listed(answer, process, setup.pid, declared.knowledge))
             .collect(),
-        unit,
-        managed,
+        unit: None,
+        managed: None,
         beside: answer.beside.clone(),
         data_without_member: match &facts {
             Some(_) => None,
@@ -61,7 +52,9 @@ pub fn host_facts(answer: &Answer, setup: &Setup, declared: &Declared<'_>, now: 
         },
         binary_without_member: match &facts {
             Some(_) => None,
-            None => new_binary(declared.runtime)
+            None => declared
+                .runtime
+                .shared_install_path()
                 .map(|path| binary_facts(answer, &path))
                 .filter(|binary| binary.size.is_some()),
         },
@@ -85,7 +78,9 @@ pub fn host_facts(answer: &Answer, setup: &Setup, declared: &Declared<'_>, now: 
         ended: answer.ended.as_ref().map(ended),
         held_by: answer.held_by.clone(),
         notes,
-    }
+    };
+    observer(declared.runtime).record_service(answer, setup, &mut host);
+    host
 }
 
 /// Signals of which everybody knows who sends them.
@@ -149,9 +144,10 @@ fn kept_as(answer: &Answer) -> BTreeMap<Version, Sha256> {
 fn member_facts(
     answer: &Answer,
     setup: &Setup,
-    knowledge: &Knowledge,
+    declared: &Declared<'_>,
     now: OffsetDateTime,
 ) -> Option<Result<MemberFacts, String>> {
+    let knowledge = declared.knowledge;
     let sources = setup.sources.as_ref()?;
     let path = setup.binary.as_ref()?;
     let resolved = match resolve(answer, setup, sources, knowledge) {
@@ -181,7 +177,7 @@ fn member_facts(
         }
         data.wal_dir = Some(wal);
     }
-    let files = settings_files(answer, setup, knowledge);
+    let files = settings_files(answer, setup, declared);
     let next_start = setup.next.as_ref().filter(|next| setup.pid.is_some() && !next.same_as(sources));
     Some(Ok(MemberFacts {
         binary: binary_facts(answer, path),
@@ -192,7 +188,7 @@ fn member_facts(
             args: next.shown_args(),
             options: resolve(answer, setup, next, knowledge).map(|resolved| resolved.options).unwrap_or_default(),
         }),
-        started_by_other: answer.unit.is_some() && setup.pid.is_some() && setup.next.is_none(),
+        started_by_other: setup.started_by_wrapper,
         environment_unread: setup.environment_unread,
         restart: super::restart::facts(answer, setup, resolved.config_file.as_deref(), &data),
         options: resolved.options,
@@ -203,34 +199,13 @@ fn member_facts(
 }
 
 /// What the next start reads its options from. A file that is no text sets none that could be changed.
-fn settings_files(answer: &Answer, setup: &Setup, knowledge: &Knowledge) -> Vec<SettingsFile> {
-    let file = |path: &str, kind: SettingsKind, bytes: &[u8]| {
-        let text = std::str::from_utf8(bytes).ok().filter(|text| !text.contains('\0'))?.to_owned();
-        Some(SettingsFile { path: path.to_owned(), kind, text })
-    };
-    let mut files = Vec::new();
-    if let Some(managed) = answer.managed.as_ref().filter(|managed| managed.args.is_some()) {
-        files.extend(file(&format!("{}/args", managed.home), SettingsKind::Arguments, &managed.args_text));
-        let environment = managed.environment_text.iter();
-        let path = format!("{}/env", managed.home);
-        files.extend(environment.filter_map(|text| file(&path, SettingsKind::Environment, text)));
-    }
-    if let Some(unit) = answer.unit.as_ref().filter(|_| setup.next.is_some()) {
-        let units: Vec<Option<SettingsFile>> =
-            unit.files.iter().map(|(path, bytes)| file(path, SettingsKind::Unit, bytes)).collect();
-        // Which command counts is only known with all of them.
-        if units.len() == unit.properties.unit_files().count() {
-            files.extend(units.into_iter().collect::<Option<Vec<_>>>().unwrap_or_default());
-        }
-        let whole = |path: &String| Some((path.clone(), answer.file("env", path)?.whole.clone()?));
-        let whole = setup.environment_files.iter().filter_map(whole);
-        files.extend(whole.filter_map(|(path, text)| file(&path, SettingsKind::Environment, &text)));
-    }
+fn settings_files(answer: &Answer, setup: &Setup, declared: &Declared<'_>) -> Vec<SettingsFile> {
+    let mut files = observer(declared.runtime).settings_files(answer, setup);
     let sources = setup.next.as_ref().or(setup.sources.as_ref());
-    if let Some(resolved) = sources.and_then(|sources| resolve(answer, setup, sources, knowledge).ok())
+    if let Some(resolved) = sources.and_then(|sources| resolve(answer, setup, sources, declared.knowledge).ok())
         && let (Some(path), Some(text)) = (&resolved.config_file, &resolved.config_text)
     {
-        files.extend(file(path, SettingsKind::ConfigFile, text));
+        files.extend(text_file(path, SettingsKind::ConfigFile, text));
     }
     files
 }

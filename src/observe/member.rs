@@ -7,14 +7,12 @@ use std::collections::BTreeMap;
 
 use crate::knowledge::Knowledge;
 use crate::observe::answer::{Answer, Process};
+use crate::observe::config_file;
 use crate::observe::inventory::{OptionFact, OptionSource};
 use crate::observe::options::Sources;
-use crate::observe::{config_file, environment_file, specifiers, systemd};
-use crate::spec::model::{Member, Ownership, Runtime};
+use crate::observe::runtimes::observer;
+use crate::spec::model::{Member, Runtime};
 use crate::units::{Version, absolute};
-
-/// Where a created member has its data under systemd when the spec does not say.
-pub const DEFAULT_DATA_DIR: &str = "/var/lib/etcd";
 
 /// Something that the host is asked to look at.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -72,6 +70,8 @@ pub struct Setup {
     pub account: Option<Account>,
     /// The environment of its process could not be read: what its unit says stands for it.
     pub environment_unread: bool,
+    /// The member runs, but its service starts a wrapper instead of etcd.
+    pub started_by_wrapper: bool,
     /// Environment files of its unit.
     pub environment_files: Vec<String>,
     /// Things a person should know.
@@ -124,18 +124,7 @@ impl Resolved {
 /// Finds the member in the answer.
 pub fn find(answer: &Answer, declared: &Declared<'_>) -> Setup {
     let member = declared.member;
-    let mut setup = match declared.runtime {
-        Runtime::Systemd(systemd) => {
-            let mut setup = find_unit(answer);
-            let is_there = answer.unit.as_ref().is_some_and(|unit| unit.properties.get("LoadState") != "not-found");
-            if !is_there && systemd.ownership == Ownership::Managed {
-                let user = systemd.user.clone();
-                setup.account = Some(Account { user, group: String::new(), groups: String::new() });
-            }
-            setup
-        }
-        Runtime::Process(_) => find_managed(answer),
-    };
+    let mut setup = observer(declared.runtime).find_member(answer);
     for lacking in &answer.lacks {
         setup.notes.push(format!("`{lacking}` is not installed: some facts cannot be seen"));
     }
@@ -152,128 +141,7 @@ pub fn find(answer: &Answer, declared: &Declared<'_>) -> Setup {
     setup
 }
 
-fn find_unit(answer: &Answer) -> Setup {
-    let mut setup = Setup { base: "/".to_owned(), ..Setup::default() };
-    let Some(unit) = &answer.unit else {
-        setup.notes.push("systemd does not answer on this host".to_owned());
-        return setup;
-    };
-    let properties = &unit.properties;
-    setup.environment_files = properties.environment_files();
-    setup.account = Some(properties.get("User")).filter(|user| !user.is_empty()).map(|user| Account {
-        user: user.to_owned(),
-        group: properties.get("Group").to_owned(),
-        groups: properties.get("SupplementaryGroups").to_owned(),
-    });
-    if let Some(dir) = Some(properties.get("WorkingDirectory")).filter(|dir| dir.starts_with('/')) {
-        setup.base = dir.to_owned();
-    }
-    let files = setup.environment_files.iter().filter_map(|path| answer.file("env", path));
-    let files = files.map(|file| environment_file::variables(&String::from_utf8_lossy(&file.content)));
-    let environment = systemd::merged(std::iter::once(unit.variables.clone()).chain(files));
-
-    let main_pid: Option<u32> = properties.get("MainPID").parse().ok().filter(|&pid| pid != 0);
-    let process = process_of_unit(answer, main_pid, properties.get("Id"), &mut setup.notes);
-    let exec = unit.exec.clone().or_else(|| properties.exec_start());
-    let exec = exec.map(|exec| specifiers::expand(exec, properties));
-    let exec = exec.map(|exec| exec.behind_shell().unwrap_or(exec));
-    let exec = exec.filter(|exec| is_etcd(answer, &exec.path, process));
-    setup.next = exec.as_ref().map(|exec| Sources {
-        args: systemd::expanded(&exec.args, &environment),
-        environment: environment.iter().filter(|(name, _)| name.starts_with("ETCD_")).cloned().collect(),
-    });
-    setup.binary = exec.map(|exec| exec.path).or_else(|| process.map(|process| process.exe.clone()));
-    if let Some(process) = process {
-        run_by(&mut setup, process);
-    } else {
-        if setup.next.is_none() && properties.get("LoadState") == "loaded" {
-            let unit = properties.get("Id");
-            setup.notes.push(format!(
-                "{unit} does not start etcd itself: while it is stopped, the member's options cannot be seen; if it is the \
-                 member's, start it (systemctl start {unit}) and plan again"
-            ));
-        }
-        setup.sources = setup.next.clone();
-    }
-    setup
-}
-
-/// The unit's main process, or, where that is a script around it, the one etcd in the unit's cgroup.
-fn process_of_unit<'a>(
-    answer: &'a Answer,
-    main_pid: Option<u32>,
-    unit: &str,
-    notes: &mut Vec<String>,
-) -> Option<&'a Process> {
-    let candidates = || answer.processes.iter().filter(|process| process.looks_like_etcd());
-    if let Some(main) = candidates().find(|process| Some(process.pid) == main_pid) {
-        return Some(main);
-    }
-    let in_unit: Vec<&Process> =
-        candidates().filter(|process| !unit.is_empty() && process.unit.as_deref() == Some(unit)).collect();
-    match in_unit.as_slice() {
-        [one] => Some(one),
-        [] => None,
-        several => {
-            notes.push(format!(
-                "{} processes of {unit} look like etcd: which is the member cannot be told",
-                several.len()
-            ));
-            None
-        }
-    }
-}
-
-/// Whether the file of `ExecStart` is etcd itself, not a script or shell around it.
-fn is_etcd(answer: &Answer, path: &str, process: Option<&Process>) -> bool {
-    let Some(binary) = answer.binaries.get(path) else {
-        return path.rsplit('/').next() == Some("etcd");
-    };
-    if process.is_some_and(|process| process.inode.is_some() && process.inode == binary.inode) {
-        return true;
-    }
-    let says_so = binary
-        .inode
-        .as_ref()
-        .and_then(|inode| answer.versions.get(inode))
-        .is_some_and(|line| etcd_version(line).is_some());
-    // A file of that name that is not there or does not run is still what would be started.
-    says_so || (path.rsplit('/').next() == Some("etcd") && (binary.elf || binary.inode.is_none()))
-}
-
-fn find_managed(answer: &Answer) -> Setup {
-    let mut setup = Setup::default();
-    let Some(managed) = &answer.managed else { return setup };
-    setup.base = managed.home.clone();
-    let binary = format!("{}/etcd", managed.home);
-    setup.next = managed.args.clone().map(|args| Sources { args, environment: managed.environment.clone() });
-    let process = managed_process(answer);
-    if setup.next.is_some() || process.is_some() {
-        setup.binary = Some(binary);
-    }
-    match process {
-        Some(process) => run_by(&mut setup, process),
-        None => setup.sources = setup.next.clone(),
-    }
-    setup
-}
-
-/// The process of the pid file, when it runs from the member's folder: a pid may have gone to somebody else. Else who
-/// runs the member's own binary: it may have been started by hand.
-fn managed_process(answer: &Answer) -> Option<&Process> {
-    let managed = answer.managed.as_ref()?;
-    let within = |path: &str| path.strip_prefix(&managed.home).is_some_and(|rest| rest.starts_with('/'));
-    let runs_here = |process: &Process| within(&process.exe) || process.argv.first().is_some_and(|first| within(first));
-    let of_file = answer.processes.iter().find(|process| Some(process.pid) == managed.pid);
-    of_file.filter(|process| runs_here(process)).or_else(|| {
-        let binary = format!("{}/etcd", managed.home);
-        let runs_it =
-            |process: &&Process| process.exe == binary || process.argv.first().is_some_and(|first| *first == binary);
-        answer.processes.iter().find(runs_it)
-    })
-}
-
-fn run_by(setup: &mut Setup, process: &Process) {
+pub(super) fn run_by(setup: &mut Setup, process: &Process) {
     setup.pid = Some(process.pid);
     if process.cwd.starts_with('/') {
         setup.base.clone_from(&process.cwd);
@@ -309,16 +177,6 @@ pub fn resolve(answer: &Answer, setup: &Setup, sources: &Sources, knowledge: &Kn
     })
 }
 
-/// Where the `etcd` of a member goes that is made on a host with systemd.
-pub fn new_binary(runtime: &Runtime) -> Option<String> {
-    match runtime {
-        Runtime::Systemd(systemd) if systemd.ownership == Ownership::Managed => {
-            Some(format!("{}/etcd", systemd.bin_dir.trim_end_matches('/')))
-        }
-        _ => None,
-    }
-}
-
 /// What the answer does not hold and the facts need.
 pub fn missing(answer: &Answer, setup: &Setup, declared: &Declared<'_>) -> Vec<Look> {
     let mut looks: Vec<Look> = Vec::new();
@@ -341,7 +199,7 @@ pub fn missing(answer: &Answer, setup: &Setup, declared: &Declared<'_>) -> Vec<L
     }
     let Some(sources) = &setup.sources else {
         need(Kind::Data, declared_data_dir(declared.member, declared.runtime));
-        if let Some(path) = new_binary(declared.runtime) {
+        if let Some(path) = declared.runtime.shared_install_path() {
             need(Kind::Binary, path);
         }
         let keys = CERTIFICATES.map(|(_, key)| key);
@@ -388,11 +246,7 @@ pub const AUTHORITIES: [&str; 2] = ["trusted-ca-file", "peer-trusted-ca-file"];
 
 /// Where the member's data is expected before there is a member.
 pub fn declared_data_dir(member: &Member, runtime: &Runtime) -> String {
-    match (&member.data_dir, runtime) {
-        (Some(path), _) => absolute(path, "/"),
-        (None, Runtime::Process(process)) => format!("{}/{}/data", process.dir.trim_end_matches('/'), member.name),
-        (None, Runtime::Systemd(_)) => DEFAULT_DATA_DIR.to_owned(),
-    }
+    member.data_dir.as_ref().map_or_else(|| runtime.default_data_dir(&member.name), |path| absolute(path, "/"))
 }
 
 pub fn version_of(answer: &Answer, path: &str) -> Option<Version> {

@@ -25,6 +25,7 @@ pub mod peer_names;
 mod probe;
 mod records;
 mod restart;
+pub(crate) mod runtimes;
 mod seen_files;
 pub mod settings;
 mod specifiers;
@@ -38,5 +39,7 @@ pub(crate) mod wal;
 pub use access::login;
 pub use etcd_answers::{QuickOptions, quick, served_as};
 pub use look::{Look, Observation, ObserveOptions, conclude, look_at};
-pub use member::{DEFAULT_DATA_DIR, declared_data_dir};
+pub use member::declared_data_dir;
 pub use seen_files::SeenFiles;
+
+pub use crate::spec::capabilities::DEFAULT_DATA_DIR;

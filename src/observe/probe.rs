@@ -6,7 +6,8 @@ use crate::host::{Host, HostError, Output, Privilege, Script};
 use crate::observe::answer::Answer;
 use crate::observe::member::{Account, Look};
 use crate::observe::records::{self, RecordError};
-use crate::observe::{systemd, text};
+use crate::observe::runtimes::{ProbeTarget, observer};
+use crate::observe::text;
 use crate::spec::model::{Member, Runtime};
 
 /// One script, so that an observation costs one round trip.
@@ -45,27 +46,9 @@ impl Question {
     pub fn about(member: &Member, runtime: &Runtime) -> Self {
         let (folder, name) = runtime.lock();
         let lock = Some(format!("{folder}/{name}.lock"));
-        match runtime {
-            Runtime::Systemd(systemd) => Self {
-                mode: "systemd",
-                name: systemd.unit.clone(),
-                object: systemd::object_path(&systemd.unit),
-                dir: "-".to_owned(),
-                store: runtime.store(),
-                lock,
-            },
-            Runtime::Process(process) => {
-                let dir = process.dir.trim_end_matches('/').to_owned();
-                Self {
-                    mode: "process",
-                    name: member.name.to_string(),
-                    object: "-".to_owned(),
-                    store: runtime.store(),
-                    lock,
-                    dir,
-                }
-            }
-        }
+        let ProbeTarget { mode, name, object, dir } = observer(runtime).probe_target(&member.name);
+        let or_dash = |value: Option<String>| value.unwrap_or_else(|| "-".to_owned());
+        Self { mode, name, object: or_dash(object), dir: or_dash(dir), store: runtime.store(), lock }
     }
 
     /// Only particular paths; whether the account that the member runs as can read them is part of it.

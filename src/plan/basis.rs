@@ -43,7 +43,7 @@ fn member_basis(member: &Surveyed<'_>) -> MemberBasis {
         data_of: silent.and_then(|facts| facts.data_dir.cluster_id),
         data_of_member: silent.and_then(|facts| facts.data_dir.member_id),
         options_sha256: facts.map(|facts| facts.options_sha256),
-        unit_sha256: member.host().and_then(|host| host.unit.as_ref()).and_then(|unit| unit.sha256),
+        unit_sha256: member.host().and_then(|host| host.service()?.definition_sha256()),
         certificates_sha256: facts.and_then(certificates),
         settings_sha256: facts.and_then(settings),
         replacing_sha256: facts

@@ -288,10 +288,10 @@ impl<'a> Surveyed<'a> {
     /// systemd is starting it, and it has written nothing. One that ends at each start is tried again and again: whether a look finds
     /// a process of it is chance.
     pub fn is_starting_without_data(&self) -> bool {
-        let unit = self.host().and_then(|host| host.unit.as_ref());
+        let service = self.host().and_then(HostFacts::service);
         self.etcd().is_none()
             && self.facts().is_some_and(|facts| !facts.data_dir.has_member)
-            && unit.is_some_and(|unit| unit.active_state == "activating")
+            && service.is_some_and(|service| service.is_starting())
     }
 
     /// What tells a process from those of other hosts.

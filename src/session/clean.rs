@@ -15,7 +15,7 @@ use crate::runtime::{Leftover, LeftoverKind, Site, leftovers, remove_leftovers};
 use crate::session::plan::Live;
 use crate::session::records::needed_runs_of;
 use crate::session::{Session, SessionError};
-use crate::spec::model::{Runtime, Toggle};
+use crate::spec::model::Toggle;
 use crate::units::{Bytes, MemberName, Version};
 
 /// Where something was left.
@@ -112,18 +112,9 @@ impl Session {
         let processes = processes.flat_map(|(host, facts)| facts.processes.iter().map(move |one| (host, one)));
         let own_processes: BTreeSet<(&String, u32)> =
             processes.filter(|(_, one)| one.is_declared_member).map(|(host, one)| (host, one.pid)).collect();
-        // The store of plain processes is in the folder of the members, where those of another cluster may be as well.
-        let store = self.cluster.runtime.store();
         let uses_store = |host: &String, process: &EtcdProcess| {
-            let may = match &self.cluster.runtime {
-                Runtime::Systemd(_) => true,
-                // What runs from the store itself is seen to be in use.
-                Runtime::Process(_) => {
-                    let (exe, store) = (Path::new(&process.exe), Path::new(&store));
-                    store.parent().is_some_and(|dir| exe.starts_with(dir)) && !exe.starts_with(store)
-                }
-            };
-            may && !own_processes.contains(&(host, process.pid))
+            self.cluster.runtime.may_share_store_with(Path::new(&process.exe))
+                && !own_processes.contains(&(host, process.pid))
         };
         for member in &self.cluster.members {
             let Some(view) = inventory.member(&member.name) else { continue };

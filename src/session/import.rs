@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use crate::drift::AsLeft;
-use crate::import::{Asked, ImportError, RunBy, Target, draft, follow, missing_rights, spec_text};
+use crate::import::{Asked, ImportError, Target, draft, follow, missing_rights, spec_text};
 use crate::session::{Session, SessionError};
 use crate::spec::Inputs;
 use crate::spec::model::Toggle;
@@ -36,7 +36,7 @@ pub async fn import(asked: &Asked, inputs: &Inputs) -> Result<Imported, SessionE
     let scratch = tempfile::tempdir().map_err(|reason| SessionError::Scratch { reason })?;
     let mut asked = asked.clone();
     if asked.targets.is_empty()
-        && let RunBy::Folder(dir) = &asked.run_by
+        && let Some(dir) = asked.run_by.members_dir()
     {
         asked.targets = members_of(Path::new(dir))?;
     }

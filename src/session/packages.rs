@@ -8,12 +8,13 @@ use futures_util::future::join_all;
 use crate::observe::inventory::{MemberView, Seen};
 use crate::runtime::owning_package;
 use crate::session::connect::Hosts;
-use crate::spec::model::{Cluster, Runtime};
+use crate::spec::model::Cluster;
 
 /// One exchange with each host whose binary is not the declared version, or not the one that its member runs.
 pub(super) async fn look_up(cluster: &Cluster, members: &mut [MemberView], hosts: &Hosts, timeout: Duration) {
-    // A plain process has its own copy of the binary.
-    let Runtime::Systemd(_) = cluster.runtime else { return };
+    if !cluster.runtime.may_use_packaged_binary() {
+        return;
+    }
     let each = members.iter_mut().map(async |view| {
         let host = hosts.get(&view.name)?.as_ref().ok()?;
         let Seen::Known(facts) = &mut view.host else { return None };

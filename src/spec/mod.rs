@@ -9,6 +9,7 @@
 //! `blocks` reads and checks, each block in a file of its own, through `section`. `format` lays out text.
 
 mod blocks;
+pub(crate) mod capabilities;
 mod constant;
 mod decimal;
 mod diagnostic;

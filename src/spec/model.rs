@@ -127,27 +127,6 @@ pub struct Systemd {
     pub store_dir: String,
 }
 
-impl Runtime {
-    /// Where on a host releases are staged and old binaries kept.
-    #[must_use]
-    pub fn store(&self) -> String {
-        match self {
-            Self::Systemd(systemd) => systemd.store_dir.clone(),
-            Self::Process(Process { dir }) => format!("{}/.quorate", dir.trim_end_matches('/')),
-        }
-    }
-
-    /// Where on a member's host the lock is that a run holds: folder and name. Beside what it keeps two runs from changing at a time: the
-    /// unit (gone after a reboot), or the folder that has all members of the process runtime in it.
-    #[must_use]
-    pub fn lock(&self) -> (String, String) {
-        match self {
-            Self::Systemd(systemd) => ("/run/quorate".to_owned(), systemd.unit.clone()),
-            Self::Process(_) => (self.store(), "members".to_owned()),
-        }
-    }
-}
-
 /// `/usr/local/lib/quorate`.
 #[must_use]
 pub fn store_dir() -> String {
@@ -162,17 +141,6 @@ pub enum Ownership {
     Adopted,
     /// Made by quorate from the template of the runtime.
     Managed,
-}
-
-impl Runtime {
-    /// Whether quorate makes the members, and not somebody else.
-    #[must_use]
-    pub fn is_managed(&self) -> bool {
-        match self {
-            Self::Systemd(systemd) => systemd.ownership == Ownership::Managed,
-            Self::Process(_) => true,
-        }
-    }
 }
 
 /// Plain processes that quorate itself starts and stops, without root.

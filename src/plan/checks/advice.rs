@@ -10,6 +10,10 @@ const REWRITE: &str = "settings = \"rewrite\"";
 /// For a host where quorate's commands do not run as root.
 pub const BECOME_ROOT: &str = "run as root on the host: set `become = \"sudo\"` in the `connection` block";
 
+/// What to do about a member that quorate cannot take over.
+pub const IN_A_CONTAINER: &str = "quorate upgrades members that systemd runs on the host itself; one in a container gets its version where the image \
+                                  is named (a unit or compose file, the manifest of a static pod)";
+
 /// What to do if the member's process was found but its configuration could not be read.
 pub fn for_unreadable_member(host: &HostFacts) -> Option<String> {
     let runs = host.member.is_none() && host.processes.iter().any(|process| process.is_declared_member);

@@ -3,7 +3,7 @@
 
 use crate::knowledge::Knowledge;
 use crate::observe::inventory::{MemberFacts, OptionFact, OptionSource};
-use crate::observe::settings::{FileEdit, MOST_FILES, SettingsChange, SettingsFile, SettingsKind};
+use crate::observe::settings::{FileEdit, MOST_FILES, SettingsChange, SettingsFile};
 use crate::plan::checks::findings::{Findings, Words};
 use crate::plan::path::target::Way;
 use crate::plan::rules::PlanRule;
@@ -33,10 +33,10 @@ fn missing<'a>(
     (!is_unknown && !facts.options.iter().any(is_it)).then_some(arch)
 }
 
-/// Adds a drop-in that sets the variable, if it is missing. A drop-in works however the unit starts etcd.
+/// Adds a file that sets the variable, if it is missing.
 pub fn with_variable(mut rewrite: Rewrite, member: &Surveyed<'_>, version: &Version, knowledge: &Knowledge) -> Rewrite {
     let Some(arch) = missing(member, &rewrite.after, version, knowledge) else { return rewrite };
-    let Some((file, edit)) = drop_in(member, arch) else { return rewrite };
+    let Some((file, edit)) = arch_override(member, arch) else { return rewrite };
     let args = &rewrite.after.args;
     let unchanged = || SettingsChange { files: Vec::new(), args_before: args.clone(), args: args.clone() };
     let change = rewrite.change.get_or_insert_with(unchanged);
@@ -49,19 +49,14 @@ pub fn with_variable(mut rewrite: Rewrite, member: &Surveyed<'_>, version: &Vers
     rewrite
 }
 
-fn drop_in(member: &Surveyed<'_>, arch: &str) -> Option<(SettingsFile, FileEdit)> {
-    let unit = member.host()?.unit.as_ref()?;
-    let path = format!("/etc/systemd/system/{}.d/quorate-arch.conf", unit.name);
+fn arch_override(member: &Surveyed<'_>, arch: &str) -> Option<(SettingsFile, FileEdit)> {
+    let service = member.host()?.service()?;
     // A wrong value may come from an environment file, which overrides any drop-in.
     let is_set = at_start(member.facts()?).options.iter().any(|set| set.name == OPTION);
-    if is_set || unit.drop_ins.contains(&path) || !arch.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
+    if is_set || !arch.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
         return None;
     }
-    let text = format!("[Service]\nEnvironment={ARCH_VARIABLE}={arch}\n");
-    let edit =
-        FileEdit::of(&SettingsFile { path: path.clone(), kind: SettingsKind::DropIn, text: String::new() }, &text)
-            .ok()?;
-    Some((SettingsFile { path, kind: SettingsKind::Unit, text }, edit))
+    service.arch_override(&format!("{ARCH_VARIABLE}={arch}"))
 }
 
 /// Refuses to upgrade or downgrade a member that would not start, after any rewrite that the spec allows.
@@ -74,7 +69,7 @@ pub fn check_rung(cluster: &Cluster, way: &Way, member: &Surveyed<'_>, knowledge
     if after.is_some_and(|after| missing(member, &after, &way.to, knowledge).is_none()) {
         return;
     }
-    let could_rewrite = cluster.rollout.settings == SettingsPolicy::Keep && drop_in(member, arch).is_some();
+    let could_rewrite = cluster.rollout.settings == SettingsPolicy::Keep && arch_override(member, arch).is_some();
     let or_rewrite =
         if could_rewrite { "; or set settings = \"rewrite\" in the `rollout` block, and quorate adds it" } else { "" };
     refuse(member, (&way.to, arch), or_rewrite, findings);
@@ -91,14 +86,9 @@ pub fn check_restore(member: &Surveyed<'_>, version: &Version, knowledge: &Knowl
 fn refuse(member: &Surveyed<'_>, (version, arch): (&Version, &str), alternative: &str, findings: &mut Findings) {
     let Some(host) = member.host() else { return };
     let by_wrapper = member.facts().is_some_and(|facts| facts.started_by_other);
-    let fix = match (&host.unit, &host.managed) {
-        (Some(unit), _) => format!(
-            "set {ARCH_VARIABLE}={arch} in the environment of {} (`systemctl edit {0}`){}",
-            unit.name,
-            if by_wrapper { " and restart the member" } else { "" }
-        ),
-        (None, Some(managed)) => format!("add the line {ARCH_VARIABLE}={arch} to {}/env", managed.dir),
-        (None, None) => format!("set {ARCH_VARIABLE}={arch} in the member's environment"),
+    let fix = match host.service() {
+        Some(service) => service.set_variable_hint(&format!("{ARCH_VARIABLE}={arch}"), by_wrapper),
+        None => format!("set {ARCH_VARIABLE}={arch} in the member's environment"),
     };
     let words = Words {
         seen: format!("the member would start without {ARCH_VARIABLE}={arch}"),

@@ -11,7 +11,7 @@ use crate::plan::checks::{advice, member_list};
 use crate::plan::create::in_the_way;
 use crate::plan::rules::PlanRule;
 use crate::plan::survey::{Standing, Survey, Surveyed};
-use crate::spec::model::{Cluster, Ownership, Runtime};
+use crate::spec::model::Cluster;
 use crate::units::{Bytes, ClusterId, MemberId, MemberName};
 
 /// A database at this share of its quota is too near to the NOSPACE alarm to begin.
@@ -172,7 +172,7 @@ pub(in crate::plan) fn hosts_empty(cluster: &Cluster, survey: &Survey<'_>, findi
             Some(member.view),
             Words {
                 seen: not_recognized(cluster, host),
-                must: if adopts(cluster) {
+                must: if !cluster.runtime.is_managed() {
                     "`adopt = true` takes over the members that the declared unit runs".to_owned()
                 } else {
                     "a cluster is created only where nothing of etcd is: a new, empty member is never put in place of \
@@ -197,9 +197,9 @@ fn not_recognized(cluster: &Cluster, host: &HostFacts) -> String {
     } else {
         format!("the member is not found, but there is {}", found.join(", and "))
     };
-    if adopts(cluster) {
-        if let Some(unit) = host.unit.as_ref().filter(|unit| unit.load_state == "not-found") {
-            seen.push_str(&format!("; there is no unit {}", unit.name));
+    if !cluster.runtime.is_managed() {
+        if let Some(missing) = host.service().and_then(|service| service.describe_missing()) {
+            seen.push_str(&format!("; {missing}"));
         }
         for process in &host.processes {
             seen.push_str(&format!("; pid {} belongs to {}", process.pid, process.owner()));
@@ -213,7 +213,7 @@ fn not_recognized(cluster: &Cluster, host: &HostFacts) -> String {
 
 fn where_it_may_be(cluster: &Cluster, host: &HostFacts) -> String {
     let units: BTreeSet<&str> = host.processes.iter().filter_map(|process| process.unit.as_deref()).collect();
-    if let ([unit], true) = (units.iter().collect::<Vec<_>>().as_slice(), adopts(cluster)) {
+    if let ([unit], true) = (units.iter().collect::<Vec<_>>().as_slice(), !cluster.runtime.is_managed()) {
         return format!(
             "where that is the member, say unit = \"{unit}\" in the `runtime` block; where members run under different units, \
              each in its `member` block"
@@ -222,10 +222,6 @@ fn where_it_may_be(cluster: &Cluster, host: &HostFacts) -> String {
     "check the member's address, and the `runtime` block (unit name, folder); where members run under different units, each \
      `member` block may have its own `unit`; adding members is not what a version change does"
         .to_owned()
-}
-
-pub fn adopts(cluster: &Cluster) -> bool {
-    matches!(&cluster.runtime, Runtime::Systemd(systemd) if systemd.ownership == Ownership::Adopted)
 }
 
 fn silent(survey: &Survey<'_>, view: &MemberView, (why, facts): (&str, &MemberFacts)) -> Words {

@@ -2,18 +2,20 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use crate::knowledge::{FlagState, Knowledge};
 use crate::observe::inventory::{CertificateFacts, MemberFacts, MemberView};
 use crate::plan::checks::findings::{Findings, Words, whom};
-use crate::plan::checks::{advice, architecture, declared, packages, restart, service};
+use crate::plan::checks::{advice, architecture, declared, packages, restart};
 use crate::plan::layout;
 use crate::plan::path::target::Way;
 use crate::plan::rules::PlanRule;
+use crate::plan::runtimes::planner;
 use crate::plan::steps::settings;
 use crate::plan::survey::{Standing, Survey, Surveyed};
 use crate::settings::{is_as_declared, line_to_write, live};
-use crate::spec::model::{Cluster, Member, Runtime, SettingsPolicy, Toggle};
+use crate::spec::model::{Cluster, Member, SettingsPolicy, Toggle};
 use crate::units::{Bytes, MemberName};
 
 /// Checks all hosts.
@@ -34,10 +36,7 @@ pub fn check(cluster: &Cluster, survey: &Survey<'_>, way: &Way, knowledge: &Know
             true => Cow::Owned(cluster.runtime_of(&member.view.name)),
             false => Cow::Borrowed(&cluster.runtime),
         };
-        match &*runtime {
-            Runtime::Systemd(systemd) => service::unit(cluster, systemd, member, knowledge, findings),
-            Runtime::Process(_) => service::process(member, findings),
-        }
+        planner(&runtime).check_member(cluster, member, knowledge, findings);
         certificates(member, findings);
     }
     etcdctl_stays(cluster, survey, way, findings);
@@ -67,6 +66,14 @@ pub fn check_declared(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowle
         options_declared(cluster, member, (knowledge, &is_slip), findings);
         binary_in_place(member, findings);
     }
+}
+
+pub(crate) fn election_timeout(member: &Surveyed<'_>, knowledge: &Knowledge) -> Duration {
+    let version = member.etcd().map(|etcd| &etcd.server_version);
+    let version = version.or_else(|| member.facts()?.binary.version.as_ref());
+    let set = member.facts().and_then(|facts| facts.option("election-timeout")).map(|option| option.value.as_str());
+    let value = knowledge.flag("election-timeout").zip(version).and_then(|(flag, at)| flag.effective(set, at));
+    Duration::from_millis(value.and_then(|value| value.trim().parse().ok()).unwrap_or_default())
 }
 
 /// What lies about the binary that changes, and stays as it is: people would find it at odds with the member.

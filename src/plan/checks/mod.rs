@@ -16,4 +16,3 @@ pub(crate) mod requirements;
 pub(crate) mod restart;
 pub(crate) mod restartable;
 pub(crate) mod room;
-pub(crate) mod service;

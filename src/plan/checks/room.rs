@@ -4,17 +4,17 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::observe::inventory::{Device, Holds, PlaceHere, Room};
 use crate::plan::Input;
-use crate::plan::checks::advice;
 use crate::plan::checks::findings::{Findings, Words};
 use crate::plan::checks::hosts::{rollback_point_size, takes_rollback_points};
 use crate::plan::model::{BackupAction, BinaryChange};
 use crate::plan::path::target;
 use crate::plan::path::target::Way;
 use crate::plan::rules::PlanRule;
+use crate::plan::runtimes::planner;
 use crate::plan::steps::backup;
 use crate::plan::survey::{Survey, Surveyed};
 use crate::runtime::FIRST_LOG;
-use crate::spec::model::{Runtime, Toggle, Verify};
+use crate::spec::model::{Toggle, Verify};
 use crate::units::{Bytes, MemberName};
 
 /// What is left free on a file system beyond what is put there.
@@ -150,15 +150,7 @@ pub fn check_restore(
 fn store_writable(input: &Input<'_>, member: &Surveyed<'_>, findings: &mut Findings) {
     let Some(host) = member.host().filter(|host| host.store_read_only) else { return };
     let store = input.cluster.runtime.store();
-    let fix = match &input.cluster.runtime {
-        Runtime::Process(_) => format!("make {store} writable for the account that quorate uses"),
-        Runtime::Systemd(_) if host.unprivileged => advice::BECOME_ROOT.to_owned(),
-        Runtime::Systemd(_) => format!(
-            "set `store_dir` in the runtime block (and `bin_dir`, for members that quorate creates) to a writable \
-             directory that allows running programs, such as {}",
-            if store.starts_with("/opt/") { "/var/lib/quorate" } else { "/opt/quorate" }
-        ),
-    };
+    let fix = planner(&input.cluster.runtime).read_only_store_hint(&store, host);
     let words = Words {
         seen: format!("nothing can be written to {store}"),
         must: "releases are staged, and old binaries kept, in a folder of their own on each host".to_owned(),

@@ -9,7 +9,7 @@ use crate::plan::rules::PlanRule;
 use crate::plan::survey::{Standing, Survey, Surveyed};
 use crate::plan::{Creation, Input};
 use crate::runtime::member_args;
-use crate::spec::model::{Cluster, Runtime};
+use crate::spec::model::Cluster;
 use crate::units::MemberName;
 
 /// No declared host has anything of the declared member: no unit, no process, no data directory.
@@ -123,16 +123,12 @@ pub fn leftovers(cluster: &Cluster, host: &HostFacts) -> Vec<String> {
     {
         found.push(format!("member data in {}", data.path));
     }
-    found.extend(host.managed.iter().map(|managed| format!("the folder {}", managed.dir)));
-    // Plain processes share a host with others of their kind; a host that systemd runs has one etcd.
-    if matches!(cluster.runtime, Runtime::Systemd(_)) {
+    if cluster.runtime.has_dedicated_hosts() {
         found.extend(
             host.processes.iter().map(|process| format!("a running etcd, pid {} ({})", process.pid, process.exe)),
         );
-        if let Some(unit) = host.unit.as_ref().filter(|unit| unit.load_state != "not-found") {
-            found.push(format!("the unit {} ({})", unit.name, unit.load_state));
-        }
     }
+    found.extend(host.service().and_then(|service| service.describe_existing()));
     found
 }
 

@@ -7,10 +7,11 @@ use crate::plan::checks::architecture::ARCH_VARIABLE;
 use crate::plan::checks::findings::{Findings, Words};
 use crate::plan::model::CreateAction;
 use crate::plan::rules::PlanRule;
+use crate::plan::runtimes::planner;
 use crate::plan::survey::{Standing, Survey, Surveyed};
 use crate::plan::{Input, layout};
-use crate::runtime::{CreateSpec, Site, member_args, render_unit};
-use crate::spec::model::{Cluster, Member, Runtime};
+use crate::runtime::{CreateSpec, Site, member_args};
+use crate::spec::model::{Cluster, Member};
 use crate::units::MemberName;
 
 pub fn actions(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Findings) -> Vec<CreateAction> {
@@ -29,20 +30,14 @@ pub fn actions(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Findings) 
         spec.unit_template = input.templates.own_unit();
         spec.tells_ready = features.has(Feature::TellsReady);
         spec.token.clone_from(&token);
-        let unit_file = match &input.cluster.runtime {
-            Runtime::Systemd(_) => render_unit(&spec).map(Some),
-            Runtime::Process(_) => Ok(None),
-        };
+        let unit_file = planner(&input.cluster.runtime).service_definition(&spec);
         match member_args(&spec).and_then(|args| Ok((args, unit_file?, spec.site()?))) {
             Ok((args, unit_file, site)) => actions.push(CreateAction {
                 member: declared.name.clone(),
                 version: input.cluster.version.clone(),
                 binary_path: site.binary,
                 staged_dir: layout::release_dir(&input.cluster.runtime, &input.cluster.version),
-                user: match &input.cluster.runtime {
-                    Runtime::Systemd(systemd) => Some(systemd.user.clone()),
-                    Runtime::Process(_) => None,
-                },
+                user: input.cluster.runtime.service_account().map(str::to_owned),
                 data_dir: site.data_dir,
                 args,
                 unit_file,
@@ -131,7 +126,7 @@ pub fn create_spec(cluster: &Cluster, declared: &Member, environment: BTreeMap<S
     // On a host of its own a member also listens on loopback, for those who look at it there.
     let mut listen_client = vec![bindable(&client)];
     if let Some((scheme, port)) = scheme_and_port(&client)
-        && matches!(cluster.runtime, Runtime::Systemd(_))
+        && cluster.runtime.has_dedicated_hosts()
         && !is_loopback(&client)
         && listen_client[0] == client
     {

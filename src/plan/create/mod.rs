@@ -19,7 +19,7 @@ use crate::plan::steps::upgrade::release_size;
 use crate::plan::summary::estimate;
 use crate::plan::survey::{Standing, Survey};
 use crate::plan::{Input, basis};
-use crate::spec::model::{Cluster, Runtime};
+use crate::spec::model::Cluster;
 use crate::spec::schemes::{self, Misfit};
 use crate::units::{MemberName, Span, Version};
 
@@ -135,15 +135,14 @@ pub fn disks_mounted(survey: &Survey<'_>, findings: &mut Findings) {
 /// What to do about a certificate or key that a new member could not use.
 fn readable_by_its_account(cluster: &Cluster) -> String {
     let files = "put certificates and keys on the host first: quorate makes none";
-    match &cluster.runtime {
-        Runtime::Systemd(systemd) => {
-            let user = &systemd.user;
+    match cluster.runtime.service_account() {
+        Some(user) => {
             format!(
                 "{files}. They have to be readable by the account {user}: where it is not there yet, make it (`useradd --system \
                  --user-group --no-create-home --shell /usr/sbin/nologin {user}`), then `chown {user}` the keys"
             )
         }
-        Runtime::Process(_) => files.to_owned(),
+        None => files.to_owned(),
     }
 }
 

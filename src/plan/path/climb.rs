@@ -374,16 +374,13 @@ fn settings_after(cluster: &Cluster, view: &mut MemberView, knowledge: &Knowledg
 
 /// The process of a member that is down now.
 fn runs_after(name: &MemberName, host: &mut HostFacts) {
-    let Some(facts) = &host.member else { return };
     let pid = 0;
-    if let Some(unit) = &mut host.unit {
-        "active".clone_into(&mut unit.active_state);
-        "running".clone_into(&mut unit.sub_state);
-        unit.main_pid = Some(pid);
+    if host.member.is_some()
+        && let Some(service) = host.service_mut()
+    {
+        service.assume_running(pid);
     }
-    if let Some(managed) = &mut host.managed {
-        managed.pid = Some(pid);
-    }
+    let Some(facts) = &host.member else { return };
     host.processes.push(EtcdProcess {
         pid,
         started: 0,
@@ -391,7 +388,7 @@ fn runs_after(name: &MemberName, host: &mut HostFacts) {
         suspended: false,
         exe_replaced: false,
         exe_sha256: None,
-        unit: host.unit.as_ref().map(|unit| unit.name.clone()),
+        unit: host.service().and_then(|service| service.unit_name()).map(str::to_owned),
         in_container: false,
         user: facts.data_dir.owner.clone(),
         data_dir: Some(facts.data_dir.path.clone()),

@@ -9,7 +9,7 @@ use crate::plan::restore::RestoreInput;
 use crate::plan::rules::PlanRule;
 use crate::plan::survey::{Standing, Survey, Surveyed};
 use crate::plan::{Input, create, layout};
-use crate::spec::model::{Cluster, Runtime};
+use crate::spec::model::Cluster;
 use crate::units::{MemberName, is_below};
 
 /// Members that are not there at all, as a creation would make them.
@@ -98,10 +98,7 @@ pub(super) fn members(
                 data_dir,
                 wal_dir,
                 peer_urls: peer_urls(cluster, survey, member),
-                user: match &cluster.runtime {
-                    Runtime::Systemd(systemd) if facts.is_none() => Some(systemd.user.clone()),
-                    _ => None,
-                },
+                user: cluster.runtime.service_account().filter(|_| facts.is_none()).map(str::to_owned),
             },
         );
     }

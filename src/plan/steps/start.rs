@@ -235,7 +235,7 @@ fn refuse_lost_data(survey: &Survey<'_>, findings: &mut Findings) {
 /// another folder or unit than the spec names: beside it, or in its place, there would be a new, empty one.
 pub fn ports_free(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Findings) {
     // What is adopted was started by others.
-    if health::adopts(cluster) {
+    if !cluster.runtime.is_managed() {
         return;
     }
     for member in &survey.members {

@@ -2,7 +2,7 @@
 
 use crate::knowledge::{Feature, Knowledge};
 use crate::plan::Input;
-use crate::plan::checks::service::election_timeout;
+use crate::plan::checks::hosts::election_timeout;
 use crate::plan::model::{Action, Operation, Step};
 use crate::plan::survey::Survey;
 use crate::units::{Span, Version};

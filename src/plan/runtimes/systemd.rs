@@ -1,39 +1,40 @@
-//! Service: is the unit or the plain process of a member found, and can it be stopped and started as it is?
+//! Plans for members that a systemd unit runs.
 
-use std::time::Duration;
-
+use super::RuntimePlanner;
 use crate::knowledge::Knowledge;
 use crate::observe::inventory::{EtcdProcess, HostFacts, MemberFacts, UnitFacts};
 use crate::observe::settings::SettingsKind;
+use crate::plan::checks::advice::{self, IN_A_CONTAINER};
 use crate::plan::checks::findings::{Findings, Words};
+use crate::plan::checks::hosts::election_timeout;
 use crate::plan::rules::PlanRule;
 use crate::plan::survey::{Standing, Surveyed};
+use crate::runtime::{CreateSpec, RuntimeError, render_unit};
 use crate::spec::model::{Cluster, Member, Systemd};
 use crate::units::Span;
 
-/// A member that answers is run by the process that its folder names.
-pub fn process(member: &Surveyed<'_>, findings: &mut Findings) {
-    if let Standing::Serving { facts, running: None, .. } = member.standing {
-        findings.refuse(
-            PlanRule::MemberInFolder,
-            Some(member.view),
-            Words {
-                seen: format!("{} answers, and no process of {} runs", member.view.name, facts.binary.path),
-                must: "the member is run from its folder: stopping that process stops the member".to_owned(),
-                fix: "check `dir` in the runtime block, and the member's client URL".to_owned(),
-            },
-            None,
-        );
+impl RuntimePlanner for Systemd {
+    fn check_member(&self, cluster: &Cluster, member: &Surveyed<'_>, knowledge: &Knowledge, findings: &mut Findings) {
+        unit(cluster, self, member, knowledge, findings);
+    }
+
+    fn read_only_store_hint(&self, store: &str, host: &HostFacts) -> String {
+        if host.unprivileged {
+            return advice::BECOME_ROOT.to_owned();
+        }
+        format!(
+            "set `store_dir` in the runtime block (and `bin_dir`, for members that quorate creates) to a writable \
+             directory that allows running programs, such as {}",
+            if store.starts_with("/opt/") { "/var/lib/quorate" } else { "/opt/quorate" }
+        )
+    }
+
+    fn service_definition(&self, spec: &CreateSpec) -> Result<Option<String>, RuntimeError> {
+        render_unit(spec).map(Some)
     }
 }
 
-pub fn unit(
-    cluster: &Cluster,
-    systemd: &Systemd,
-    member: &Surveyed<'_>,
-    knowledge: &Knowledge,
-    findings: &mut Findings,
-) {
+fn unit(cluster: &Cluster, systemd: &Systemd, member: &Surveyed<'_>, knowledge: &Knowledge, findings: &mut Findings) {
     let Some(host) = member.host() else {
         return;
     };
@@ -136,10 +137,6 @@ fn unit_state(declared: &dyn Fn() -> String, unit: &UnitFacts, member: &Surveyed
     }
 }
 
-/// What to do about a member that quorate cannot take over.
-pub const IN_A_CONTAINER: &str = "quorate upgrades members that systemd runs on the host itself; one in a container gets its version where the image \
-                                  is named (a unit or compose file, the manifest of a static pod)";
-
 /// Where the spec names the unit of a member, and what it says there.
 fn unit_as_declared(cluster: &Cluster, systemd: &Systemd, member: &Surveyed<'_>) -> String {
     let has_own = |declared: &Member| declared.name == member.view.name && declared.unit.is_some();
@@ -184,12 +181,4 @@ fn stop_timeout(
             rule.fact.sources.first().map(ToString::to_string).as_deref(),
         );
     }
-}
-
-pub(crate) fn election_timeout(member: &Surveyed<'_>, knowledge: &Knowledge) -> Duration {
-    let version = member.etcd().map(|etcd| &etcd.server_version);
-    let version = version.or_else(|| member.facts()?.binary.version.as_ref());
-    let set = member.facts().and_then(|facts| facts.option("election-timeout")).map(|option| option.value.as_str());
-    let value = knowledge.flag("election-timeout").zip(version).and_then(|(flag, at)| flag.effective(set, at));
-    Duration::from_millis(value.and_then(|value| value.trim().parse().ok()).unwrap_or_default())
 }

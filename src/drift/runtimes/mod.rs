@@ -1,0 +1,17 @@
+//! The drift checks that only one runtime has.
+
+mod process;
+mod systemd;
+
+use crate::drift::judge::Judged;
+use crate::drift::{Check, Input};
+use crate::plan::survey::Surveyed;
+use crate::spec::model::Runtime;
+
+/// The results for one member, in the order in which they are reported.
+pub(super) fn checks(input: &Input<'_>, member: &Surveyed<'_>) -> Vec<(Check, Judged)> {
+    match &input.cluster.runtime_of(&member.view.name) {
+        Runtime::Systemd(systemd) => systemd::checks(systemd, input, member),
+        Runtime::Process(_) => process::checks(member),
+    }
+}

@@ -1,0 +1,121 @@
+//! Observes a member that Quorate runs as a plain process.
+
+use super::{ProbeTarget, RuntimeObserver, ServiceFacts, text_file};
+use crate::observe::answer::{Answer, Process};
+use crate::observe::inventory::{HostFacts, ManagedProcess};
+use crate::observe::member::{Setup, run_by};
+use crate::observe::options::Sources;
+use crate::observe::settings::{FileEdit, SettingsFile, SettingsKind};
+use crate::spec::model;
+use crate::units::{MemberName, Sha256};
+
+impl RuntimeObserver for model::Process {
+    fn probe_target(&self, member: &MemberName) -> ProbeTarget {
+        let dir = self.dir.trim_end_matches('/').to_owned();
+        ProbeTarget { mode: "process", name: member.to_string(), object: None, dir: Some(dir) }
+    }
+
+    fn find_member(&self, answer: &Answer) -> Setup {
+        find_managed(answer)
+    }
+
+    fn settings_files(&self, answer: &Answer, _setup: &Setup) -> Vec<SettingsFile> {
+        let Some(managed) = answer.managed.as_ref().filter(|managed| managed.args.is_some()) else { return Vec::new() };
+        let file = |name: &str, kind, bytes: &[u8]| text_file(&format!("{}/{name}", managed.home), kind, bytes);
+        let args = file("args", SettingsKind::Arguments, &managed.args_text);
+        let environment =
+            managed.environment_text.as_ref().and_then(|text| file("env", SettingsKind::Environment, text));
+        args.into_iter().chain(environment).collect()
+    }
+
+    fn record_service(&self, answer: &Answer, setup: &Setup, host: &mut HostFacts) {
+        host.managed = answer.managed.as_ref().map(|managed| ManagedProcess {
+            dir: managed.home.clone(),
+            pid: setup.pid,
+            args: Sources { args: managed.args.clone().unwrap_or_default(), environment: Vec::new() }.shown_args(),
+        });
+    }
+}
+
+/// A plain process has no supervisor, and no definition besides its options.
+impl ServiceFacts for ManagedProcess {
+    fn is_starting(&self) -> bool {
+        false
+    }
+
+    fn is_reported_running(&self) -> bool {
+        false
+    }
+
+    fn needs_root_to_inspect(&self) -> bool {
+        false
+    }
+
+    fn definition_sha256(&self) -> Option<Sha256> {
+        None
+    }
+
+    fn unit_name(&self) -> Option<&str> {
+        None
+    }
+
+    fn describe_existing(&self) -> Option<String> {
+        Some(format!("the folder {}", self.dir))
+    }
+
+    fn describe_missing(&self) -> Option<String> {
+        None
+    }
+
+    fn describe_status(&self, member_found: bool) -> Option<String> {
+        member_found.then(|| format!("a process of {}", self.dir))
+    }
+
+    fn describe_stopped(&self) -> String {
+        format!("its log: {}/log", self.dir)
+    }
+
+    fn set_variable_hint(&self, assignment: &str, _started_by_wrapper: bool) -> String {
+        format!("add the line {assignment} to {}/env", self.dir)
+    }
+
+    fn arch_override(&self, _assignment: &str) -> Option<(SettingsFile, FileEdit)> {
+        None
+    }
+
+    fn assume_running(&mut self, pid: u32) {
+        self.pid = Some(pid);
+    }
+}
+
+fn find_managed(answer: &Answer) -> Setup {
+    let mut setup = Setup::default();
+    let Some(managed) = &answer.managed else { return setup };
+    setup.base = managed.home.clone();
+    let binary = format!("{}/etcd", managed.home);
+    setup.next = managed.args.clone().map(|args| Sources { args, environment: managed.environment.clone() });
+    let process = managed_process(answer);
+    if setup.next.is_some() || process.is_some() {
+        setup.binary = Some(binary);
+    }
+    match process {
+        Some(process) => run_by(&mut setup, process),
+        None => setup.sources = setup.next.clone(),
+    }
+    setup
+}
+
+/// The process of the pid file, when it runs from the member's folder: a pid may have gone to somebody else. Else who
+/// runs the member's own binary: it may have been started by hand.
+fn managed_process(answer: &Answer) -> Option<&Process> {
+    let managed = answer.managed.as_ref()?;
+    let within = |path: &str| path.strip_prefix(&managed.home).is_some_and(|rest| rest.starts_with('/'));
+    let runs_here = |process: &Process| within(&process.exe) || process.argv.first().is_some_and(|first| within(first));
+    let of_file = answer.processes.iter().find(|process| Some(process.pid) == managed.pid);
+    of_file.filter(|process| runs_here(process)).or_else(|| {
+        let binary = format!("{}/etcd", managed.home);
+        let runs_it =
+            |process: &&Process| process.exe == binary || process.argv.first().is_some_and(|first| *first == binary);
+        answer.processes.iter().find(runs_it)
+    })
+}

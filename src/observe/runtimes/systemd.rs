@@ -1,0 +1,203 @@
+//! Observes a member that a systemd unit runs.
+
+use super::{ProbeTarget, RuntimeObserver, ServiceFacts, text_file};
+use crate::observe::answer::{Answer, Process};
+use crate::observe::inventory::{HostFacts, UnitFacts};
+use crate::observe::member::{Account, Setup, etcd_version, run_by};
+use crate::observe::options::Sources;
+use crate::observe::settings::{FileEdit, SettingsFile, SettingsKind};
+use crate::observe::{environment_file, specifiers, systemd};
+use crate::spec::model::{Ownership, Systemd};
+use crate::units::{MemberName, Sha256};
+
+impl RuntimeObserver for Systemd {
+    fn probe_target(&self, _member: &MemberName) -> ProbeTarget {
+        ProbeTarget {
+            mode: "systemd",
+            name: self.unit.clone(),
+            object: Some(systemd::object_path(&self.unit)),
+            dir: None,
+        }
+    }
+
+    fn find_member(&self, answer: &Answer) -> Setup {
+        let mut setup = find_unit(answer);
+        let is_there = answer.unit.as_ref().is_some_and(|unit| unit.properties.get("LoadState") != "not-found");
+        if !is_there && self.ownership == Ownership::Managed {
+            setup.account = Some(Account { user: self.user.clone(), group: String::new(), groups: String::new() });
+        }
+        setup
+    }
+
+    fn settings_files(&self, answer: &Answer, setup: &Setup) -> Vec<SettingsFile> {
+        let mut files = Vec::new();
+        let Some(unit) = answer.unit.as_ref().filter(|_| setup.next.is_some()) else { return files };
+        let units: Vec<Option<SettingsFile>> =
+            unit.files.iter().map(|(path, bytes)| text_file(path, SettingsKind::Unit, bytes)).collect();
+        // Which command counts is only known with all of them.
+        if units.len() == unit.properties.unit_files().count() {
+            files.extend(units.into_iter().collect::<Option<Vec<_>>>().unwrap_or_default());
+        }
+        let whole = |path: &String| Some((path.clone(), answer.file("env", path)?.whole.clone()?));
+        let whole = setup.environment_files.iter().filter_map(whole);
+        files.extend(whole.filter_map(|(path, text)| text_file(&path, SettingsKind::Environment, &text)));
+        files
+    }
+
+    fn record_service(&self, answer: &Answer, _setup: &Setup, host: &mut HostFacts) {
+        host.unit = answer.unit.as_ref().map(|unit| unit.properties.facts(unit.sha256));
+    }
+}
+
+impl ServiceFacts for UnitFacts {
+    fn is_starting(&self) -> bool {
+        self.active_state == "activating"
+    }
+
+    fn is_reported_running(&self) -> bool {
+        self.active_state == "active"
+    }
+
+    fn needs_root_to_inspect(&self) -> bool {
+        true
+    }
+
+    fn definition_sha256(&self) -> Option<Sha256> {
+        self.sha256
+    }
+
+    fn unit_name(&self) -> Option<&str> {
+        Some(&self.name)
+    }
+
+    fn describe_existing(&self) -> Option<String> {
+        (self.load_state != "not-found").then(|| format!("the unit {} ({})", self.name, self.load_state))
+    }
+
+    fn describe_missing(&self) -> Option<String> {
+        (self.load_state == "not-found").then(|| format!("there is no unit {}", self.name))
+    }
+
+    fn describe_status(&self, _member_found: bool) -> Option<String> {
+        let reload = if self.need_daemon_reload { ", changed on disk and not read again" } else { "" };
+        let enabled = if self.file_state.is_empty() { self.load_state.as_str() } else { self.file_state.as_str() };
+        Some(format!("{}, {} ({}), {enabled}{reload}", self.name, self.active_state, self.sub_state))
+    }
+
+    fn describe_stopped(&self) -> String {
+        format!("{} is {} ({}); its log: journalctl -u {0}", self.name, self.active_state, self.sub_state)
+    }
+
+    fn set_variable_hint(&self, assignment: &str, started_by_wrapper: bool) -> String {
+        let restart = if started_by_wrapper { " and restart the member" } else { "" };
+        format!("set {assignment} in the environment of {} (`systemctl edit {0}`){restart}", self.name)
+    }
+
+    /// A drop-in works however the unit starts etcd.
+    fn arch_override(&self, assignment: &str) -> Option<(SettingsFile, FileEdit)> {
+        let path = format!("/etc/systemd/system/{}.d/quorate-arch.conf", self.name);
+        if self.drop_ins.contains(&path) {
+            return None;
+        }
+        let text = format!("[Service]\nEnvironment={assignment}\n");
+        let empty = SettingsFile { path: path.clone(), kind: SettingsKind::DropIn, text: String::new() };
+        let edit = FileEdit::of(&empty, &text).ok()?;
+        Some((SettingsFile { path, kind: SettingsKind::Unit, text }, edit))
+    }
+
+    fn assume_running(&mut self, pid: u32) {
+        "active".clone_into(&mut self.active_state);
+        "running".clone_into(&mut self.sub_state);
+        self.main_pid = Some(pid);
+    }
+}
+
+fn find_unit(answer: &Answer) -> Setup {
+    let mut setup = Setup { base: "/".to_owned(), ..Setup::default() };
+    let Some(unit) = &answer.unit else {
+        setup.notes.push("systemd does not answer on this host".to_owned());
+        return setup;
+    };
+    let properties = &unit.properties;
+    setup.environment_files = properties.environment_files();
+    setup.account = Some(properties.get("User")).filter(|user| !user.is_empty()).map(|user| Account {
+        user: user.to_owned(),
+        group: properties.get("Group").to_owned(),
+        groups: properties.get("SupplementaryGroups").to_owned(),
+    });
+    if let Some(dir) = Some(properties.get("WorkingDirectory")).filter(|dir| dir.starts_with('/')) {
+        setup.base = dir.to_owned();
+    }
+    let files = setup.environment_files.iter().filter_map(|path| answer.file("env", path));
+    let files = files.map(|file| environment_file::variables(&String::from_utf8_lossy(&file.content)));
+    let environment = systemd::merged(std::iter::once(unit.variables.clone()).chain(files));
+
+    let main_pid: Option<u32> = properties.get("MainPID").parse().ok().filter(|&pid| pid != 0);
+    let process = process_of_unit(answer, main_pid, properties.get("Id"), &mut setup.notes);
+    let exec = unit.exec.clone().or_else(|| properties.exec_start());
+    let exec = exec.map(|exec| specifiers::expand(exec, properties));
+    let exec = exec.map(|exec| exec.behind_shell().unwrap_or(exec));
+    let exec = exec.filter(|exec| is_etcd(answer, &exec.path, process));
+    setup.next = exec.as_ref().map(|exec| Sources {
+        args: systemd::expanded(&exec.args, &environment),
+        environment: environment.iter().filter(|(name, _)| name.starts_with("ETCD_")).cloned().collect(),
+    });
+    setup.binary = exec.map(|exec| exec.path).or_else(|| process.map(|process| process.exe.clone()));
+    if let Some(process) = process {
+        run_by(&mut setup, process);
+        setup.started_by_wrapper = setup.next.is_none();
+    } else {
+        if setup.next.is_none() && properties.get("LoadState") == "loaded" {
+            let unit = properties.get("Id");
+            setup.notes.push(format!(
+                "{unit} does not start etcd itself: while it is stopped, the member's options cannot be seen; if it is the \
+                 member's, start it (systemctl start {unit}) and plan again"
+            ));
+        }
+        setup.sources = setup.next.clone();
+    }
+    setup
+}
+
+/// The unit's main process, or, where that is a script around it, the one etcd in the unit's cgroup.
+fn process_of_unit<'a>(
+    answer: &'a Answer,
+    main_pid: Option<u32>,
+    unit: &str,
+    notes: &mut Vec<String>,
+) -> Option<&'a Process> {
+    let candidates = || answer.processes.iter().filter(|process| process.looks_like_etcd());
+    if let Some(main) = candidates().find(|process| Some(process.pid) == main_pid) {
+        return Some(main);
+    }
+    let in_unit: Vec<&Process> =
+        candidates().filter(|process| !unit.is_empty() && process.unit.as_deref() == Some(unit)).collect();
+    match in_unit.as_slice() {
+        [one] => Some(one),
+        [] => None,
+        several => {
+            notes.push(format!(
+                "{} processes of {unit} look like etcd: which is the member cannot be told",
+                several.len()
+            ));
+            None
+        }
+    }
+}
+
+/// Whether the file of `ExecStart` is etcd itself, not a script or shell around it.
+fn is_etcd(answer: &Answer, path: &str, process: Option<&Process>) -> bool {
+    let Some(binary) = answer.binaries.get(path) else {
+        return path.rsplit('/').next() == Some("etcd");
+    };
+    if process.is_some_and(|process| process.inode.is_some() && process.inode == binary.inode) {
+        return true;
+    }
+    let says_so = binary
+        .inode
+        .as_ref()
+        .and_then(|inode| answer.versions.get(inode))
+        .is_some_and(|line| etcd_version(line).is_some());
+    // A file of that name that is not there or does not run is still what would be started.
+    says_so || (path.rsplit('/').next() == Some("etcd") && (binary.elf || binary.inode.is_none()))
+}

@@ -1,0 +1,29 @@
+//! The runtime-specific part of planning.
+
+mod process;
+mod systemd;
+
+use crate::knowledge::Knowledge;
+use crate::observe::inventory::HostFacts;
+use crate::plan::checks::findings::Findings;
+use crate::plan::survey::Surveyed;
+use crate::runtime::{CreateSpec, RuntimeError};
+use crate::spec::model::{Cluster, Runtime};
+
+pub(super) trait RuntimePlanner {
+    /// Checks that this runtime runs the member, and can stop and start it safely.
+    fn check_member(&self, cluster: &Cluster, member: &Surveyed<'_>, knowledge: &Knowledge, findings: &mut Findings);
+
+    /// What to do when releases cannot be staged in `store` on this host.
+    fn read_only_store_hint(&self, store: &str, host: &HostFacts) -> String;
+
+    /// The text of the file that defines a new member's service, if the runtime needs one.
+    fn service_definition(&self, spec: &CreateSpec) -> Result<Option<String>, RuntimeError>;
+}
+
+pub(super) fn planner(runtime: &Runtime) -> &dyn RuntimePlanner {
+    match runtime {
+        Runtime::Systemd(systemd) => systemd,
+        Runtime::Process(process) => process,
+    }
+}

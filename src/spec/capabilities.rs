@@ -1,0 +1,123 @@
+//! What a runtime implies for its members, whatever is observed. Other modules ask these questions instead of matching on
+//! [`Runtime`]. Every match here is exhaustive, so a new runtime has to answer each one.
+
+use std::path::Path;
+
+use super::model::{Ownership, Process, Runtime};
+use crate::units::MemberName;
+
+/// Where a created member has its data under systemd when the spec does not say.
+pub const DEFAULT_DATA_DIR: &str = "/var/lib/etcd";
+
+impl Runtime {
+    /// Where on a host releases are staged and old binaries kept.
+    #[must_use]
+    pub fn store(&self) -> String {
+        match self {
+            Self::Systemd(systemd) => systemd.store_dir.clone(),
+            Self::Process(Process { dir }) => format!("{}/.quorate", dir.trim_end_matches('/')),
+        }
+    }
+
+    /// Where on a member's host the lock is that a run holds: folder and name. Beside what it keeps two runs from changing at a time: the
+    /// unit (gone after a reboot), or the folder that has all members of the process runtime in it.
+    #[must_use]
+    pub fn lock(&self) -> (String, String) {
+        match self {
+            Self::Systemd(systemd) => ("/run/quorate".to_owned(), systemd.unit.clone()),
+            Self::Process(_) => (self.store(), "members".to_owned()),
+        }
+    }
+
+    /// Whether quorate makes the members, and not somebody else.
+    #[must_use]
+    pub fn is_managed(&self) -> bool {
+        match self {
+            Self::Systemd(systemd) => systemd.ownership == Ownership::Managed,
+            Self::Process(_) => true,
+        }
+    }
+
+    /// Whether a host is expected to run only one etcd, which may then use the standard ports on loopback.
+    pub(crate) fn has_dedicated_hosts(&self) -> bool {
+        match self {
+            Self::Systemd(_) => true,
+            Self::Process(_) => false,
+        }
+    }
+
+    /// The account that a created member runs as. `None` means the account that Quorate connects with.
+    pub(crate) fn service_account(&self) -> Option<&str> {
+        match self {
+            Self::Systemd(systemd) => Some(&systemd.user),
+            Self::Process(_) => None,
+        }
+    }
+
+    /// The data directory of a created member whose block does not set one.
+    pub(crate) fn default_data_dir(&self, member: &MemberName) -> String {
+        match self {
+            Self::Systemd(_) => DEFAULT_DATA_DIR.to_owned(),
+            Self::Process(process) => format!("{}/{member}/data", process.dir.trim_end_matches('/')),
+        }
+    }
+
+    /// Where creation installs `etcd`, if that is a shared directory that may already contain one.
+    pub(crate) fn shared_install_path(&self) -> Option<String> {
+        match self {
+            Self::Systemd(systemd) => {
+                self.is_managed().then(|| format!("{}/etcd", systemd.bin_dir.trim_end_matches('/')))
+            }
+            Self::Process(_) => None,
+        }
+    }
+
+    /// Whether a package of the host's distribution may own a member's binary.
+    pub(crate) fn may_use_packaged_binary(&self) -> bool {
+        match self {
+            Self::Systemd(_) => true,
+            // Each member has its own copy.
+            Self::Process(_) => false,
+        }
+    }
+
+    /// Whether an etcd that runs `exe` may belong to a cluster that keeps its releases in the same [`store`](Self::store).
+    pub(crate) fn may_share_store_with(&self, exe: &Path) -> bool {
+        match self {
+            Self::Systemd(_) => true,
+            // A binary that runs from the store itself is already known to be in use.
+            Self::Process(process) => exe.starts_with(&process.dir) && !exe.starts_with(self.store()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::spec::model::{Systemd, store_dir};
+
+    fn systemd(ownership: Ownership) -> Runtime {
+        let (unit, bin_dir, user) = ("etcd.service".to_owned(), "/opt/bin/".to_owned(), "etcd".to_owned());
+        Runtime::Systemd(Systemd { unit, ownership, bin_dir, user, store_dir: store_dir() })
+    }
+
+    fn process() -> Runtime {
+        Runtime::Process(Process { dir: "/srv/etcd/".to_owned() })
+    }
+
+    #[test]
+    fn only_a_managed_unit_installs_into_a_shared_directory() {
+        assert_eq!(systemd(Ownership::Managed).shared_install_path().as_deref(), Some("/opt/bin/etcd"));
+        assert_eq!(systemd(Ownership::Adopted).shared_install_path(), None);
+        assert_eq!(process().shared_install_path(), None);
+    }
+
+    #[test]
+    fn processes_share_a_store_only_within_their_directory() {
+        let shares = |exe: &str| process().may_share_store_with(Path::new(exe));
+        assert!(shares("/srv/etcd/other/etcd"));
+        assert!(!shares("/srv/etcd/.quorate/3.5.33/etcd"));
+        assert!(!shares("/srv/etcd2/m1/etcd"));
+        assert!(systemd(Ownership::Adopted).may_share_store_with(Path::new("/usr/bin/etcd")));
+    }
+}
