@@ -27,6 +27,7 @@ pub mod host;
 pub mod import;
 pub mod journal;
 pub mod knowledge;
+mod legacy;
 pub mod observe;
 pub mod plan;
 pub mod runtime;

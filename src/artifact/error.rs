@@ -4,19 +4,30 @@ use std::fmt;
 use std::path::PathBuf;
 
 use super::Platform;
-use crate::units::Version;
+use crate::units::{Hinted, Version};
 
 #[derive(Debug, thiserror::Error)]
 pub enum ArtifactError {
-    #[error("etcd {version} for {platform}: no source has it{}\n  do: {}", list(.attempts), what_to_do(.attempts))]
+    #[error("etcd {version} for {platform}: no source has it{}", list(.attempts))]
     NoSource { version: Version, platform: Platform, attempts: Vec<Attempt> },
     /// A source serves something that must not be installed. The sources after it are not asked: somebody has to look.
-    #[error("{source_name}: refused: {reason}\n  do: {fix}")]
+    #[error("{source_name}: refused: {reason}")]
     Refused { source_name: String, reason: String, fix: String },
     #[error("there are no etcd releases for {0}: known are linux on amd64, arm64, ppc64le, s390x, 386 and arm")]
     UnknownPlatform(Platform),
     #[error("{}: {reason}", .path.display())]
     Cache { path: PathBuf, reason: String },
+}
+
+impl Hinted for ArtifactError {
+    fn hints(&self) -> Vec<String> {
+        let hint: &str = match self {
+            Self::NoSource { attempts, .. } => what_to_do(attempts),
+            Self::Refused { fix, .. } => fix,
+            _ => return Vec::new(),
+        };
+        vec![hint.to_owned()]
+    }
 }
 
 /// One source, and what was seen there.

@@ -11,7 +11,7 @@ use super::v3_compare::{LiveMember, LiveSummary, ReadPlan, Verified};
 use super::{BackupError, Progress, Request, V3Part, folder};
 use crate::etcd::snapshot::{self, SnapshotFacts};
 use crate::etcd::{Client, SnapshotDb};
-use crate::units::{Advised, Bytes, RaftIndex, Revision};
+use crate::units::{Bytes, Hinted, RaftIndex, Revision};
 
 /// The digest at the end of a snapshot, which is not part of the database.
 const TRAILER: u64 = 32;
@@ -143,7 +143,7 @@ async fn compare(
     let verified = source.compare(source.summarize(part.compare, plan).await?, copy, plan).await?;
     let problem = Check {
         what: format!("comparison with follower {}", follower.name),
-        result: format!("failed, so {} was used: {}", source.name, Advised::of(&error.to_string()).seen),
+        result: format!("failed, so {} was used: {}", source.name, error.advised().seen),
     };
     Ok((verified, Some(problem)))
 }

@@ -14,7 +14,7 @@ use super::session::{self, Signals};
 use crate::atomic_file::{self, Kind};
 use crate::session::CommandRule;
 use crate::spec::cluster_names;
-use crate::units::Span;
+use crate::units::{Hinted, Span};
 use crate::view::{
     Looked, Terminal, TerminalKind, drift_json, drift_junit, drift_junit_failed, drift_markdown, drift_metrics,
     drift_text, error_json, json_line, look_text, ruled_error_text, watch_metrics,
@@ -85,7 +85,7 @@ fn go_on(args: &DriftArgs, every: Span, context: &Context) -> Result<Exit, Failu
         let signals = Signals::listen()?;
         let said = |last: &Last, problems: &[Trouble]| tell(args, context, last, problems);
         let ran = watch::run(options, async || look(context).await, said, signals.stop()).await;
-        ran.map_err(|error| Failure::of_text(CommandRule::MachineFit, &error.to_string()))
+        ran.map_err(|error| Failure::advised(CommandRule::MachineFit, error.advised()))
     })?;
     Ok(Exit::Success)
 }

@@ -6,6 +6,7 @@ use crate::plan::file::PlanFileError;
 use crate::plan::model::Refusal;
 use crate::session::CommandRule;
 use crate::state::StateError;
+use crate::units::Advised;
 use crate::view::{
     Again, diagnostics_json, diagnostics_text, error_json, json_line, refusals_json, refusals_text, ruled_error_text,
     stale_json, stale_text,
@@ -34,11 +35,8 @@ impl Failure {
         Self::Ruled { rule, message: message.into(), todo: Vec::new() }
     }
 
-    /// Of an error that says in its last lines what to do.
-    pub fn of_text(rule: CommandRule, text: &str) -> Self {
-        let mut parts = text.split("\n  do: ");
-        let message = parts.next().unwrap_or_default().to_owned();
-        Self::Ruled { rule, message, todo: parts.map(str::to_owned).collect() }
+    pub fn advised(rule: CommandRule, Advised { seen, advice }: Advised) -> Self {
+        Self::Ruled { rule, message: seen, todo: advice }
     }
 
     /// With the commands that it advises given what this one was.

@@ -14,6 +14,7 @@ use crate::session::{
     CommandRule, Ran, Recorded, Records, Session, kept_backups, restored_at, rungs_before, unexpected_lines,
 };
 use crate::state::State;
+use crate::units::{Advised, Hinted};
 use crate::view::{
     Again, ReportOf, ReportedBackup, RunRecord, RunSummary, json_line, report_failed_text, report_html, report_json,
     report_text,
@@ -24,9 +25,9 @@ pub fn run(args: &ReportArgs, context: &Context) -> Result<Exit, Failure> {
     let recorded = runs::one_of(&records, args.id.as_deref())?;
     let recorded = Recorded { run: Ok(recorded.run?), ..recorded };
     let id = recorded.id.clone();
-    let of_text = |text: String| Failure::of_text(CommandRule::StateUsable, &text);
+    let unusable = |error| Failure::advised(CommandRule::StateUsable, error);
     let again = again_of(context, &records, &id);
-    let html = html(&records.state, recorded, Some(again)).map_err(of_text)?;
+    let html = html(&records.state, recorded, Some(again)).map_err(unusable)?;
     if args.out.as_deref() == Some(Path::new("-")) {
         context.screen.out.write(&html);
         return Ok(Exit::Success);
@@ -36,7 +37,7 @@ pub fn run(args: &ReportArgs, context: &Context) -> Result<Exit, Failure> {
             file::write(html.as_bytes(), path)?;
             path.clone()
         }
-        None => kept(&records.state, &id, &html).map_err(of_text)?,
+        None => kept(&records.state, &id, &html).map_err(unusable)?,
     };
     let screen = &context.screen;
     screen.out.write(&match screen.format {
@@ -52,7 +53,7 @@ pub(super) fn after(context: &Context, session: &Session, ran: &Ran, summary: Op
     match write_after(session, ran, summary, again) {
         Ok(path) if screen.format == Format::Human => screen.out.write(&report_text(&path, screen.style())),
         Ok(_) => {}
-        Err(why) => {
+        Err(Advised { seen: why, .. }) => {
             tracing::warn!(%why, "the report is not written");
             if screen.format == Format::Human {
                 screen.err.write(&report_failed_text(&why, screen.err_terminal.style));
@@ -92,7 +93,7 @@ pub(super) fn keep_logs(state: &State, run: &str, logs: &[UnexpectedLines]) {
     }
 }
 
-fn write_after(session: &Session, ran: &Ran, summary: Option<&RunSummary>, again: Again) -> Result<PathBuf, String> {
+fn write_after(session: &Session, ran: &Ran, summary: Option<&RunSummary>, again: Again) -> Result<PathBuf, Advised> {
     let (state, id) = (session.state(), &ran.run.id);
     if let Some(summary) = summary {
         keep_logs(state, id, &summary.unexpected);
@@ -102,13 +103,13 @@ fn write_after(session: &Session, ran: &Ran, summary: Option<&RunSummary>, again
     kept(state, id, &html)
 }
 
-fn kept(state: &State, id: &str, html: &str) -> Result<PathBuf, String> {
-    state.keep_report(id, html).map_err(|error| error.to_string())
+fn kept(state: &State, id: &str, html: &str) -> Result<PathBuf, Advised> {
+    state.keep_report(id, html).map_err(|error| error.advised())
 }
 
-fn html(state: &State, recorded: Recorded, again: Option<Again>) -> Result<String, String> {
+fn html(state: &State, recorded: Recorded, again: Option<Again>) -> Result<String, Advised> {
     let record = RunRecord { again: again.clone(), ..runs::record(&recorded) };
-    let run = recorded.run.map_err(|error| error.to_string())?;
+    let run = recorded.run.map_err(|error| error.advised())?;
     let kept = kept_backups(&run);
     let backups: Vec<ReportedBackup> = kept
         .iter()
@@ -129,5 +130,5 @@ fn html(state: &State, recorded: Recorded, again: Option<Again>) -> Result<Strin
         again,
         rungs_before: &before,
     };
-    report_html(&of)
+    report_html(&of).map_err(|seen| Advised { seen, advice: Vec::new() })
 }

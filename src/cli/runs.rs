@@ -54,9 +54,6 @@ pub(super) fn one_of(records: &Records, id: Option<&str>) -> Result<Recorded, Fa
 pub(super) fn record(recorded: &Recorded) -> RunRecord {
     match &recorded.run {
         Ok(run) => RunRecord::new(&recorded.id, run.plan.as_ref().ok(), &run.journal.lines, recorded.is_under_way),
-        Err(error) => {
-            let text = error.to_string();
-            RunRecord::unreadable(&recorded.id, text.split("\n  do: ").next().unwrap_or_default())
-        }
+        Err(error) => RunRecord::unreadable(&recorded.id, &error.to_string()),
     }
 }

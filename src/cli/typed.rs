@@ -69,7 +69,11 @@ pub fn no_command(typed: &str, names: &[&str]) -> Failure {
 }
 
 fn meant<'a>(typed: &str, names: impl IntoIterator<Item = &'a str>) -> Vec<String> {
-    did_you_mean(typed, names).map(|near| format!("did you mean {near}?")).into_iter().collect()
+    did_you_mean(typed, names).map(suggest).into_iter().collect()
+}
+
+fn suggest(near: &str) -> String {
+    format!("did you mean {near}?")
 }
 
 /// The command that a line is for, as far as it was typed right.
@@ -211,7 +215,7 @@ impl Typed {
             Some((_, instead)) => vec![(*instead).to_owned()],
             None => {
                 let names = self.command.get_arguments().filter_map(|argument| argument.get_long());
-                meant(option, names).iter().map(|meant| meant.replacen("mean ", "mean -", 1)).collect()
+                did_you_mean(option, names).map(|near| suggest(&format!("-{near}"))).into_iter().collect()
             }
         }
     }

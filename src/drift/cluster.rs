@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::drift::judge::{Judge, Judged, Words, one};
 use crate::drift::{Check, Input, host};
-use crate::observe::inventory::{EtcdFacts, ListedMember, MemberView, kept_silent};
+use crate::observe::inventory::{EtcdFacts, ListedMember, MemberView};
 use crate::plan::checks::health;
 use crate::plan::cure_of_alarm;
 use crate::plan::survey::{Standing, Survey, Surveyed};
@@ -78,7 +78,7 @@ fn somebody_answers(survey: &Survey<'_>) -> Result<(), String> {
     let unasked = survey
         .members
         .iter()
-        .find(|member| matches!(member.standing, Standing::Silent { why, .. } if !kept_silent(why)));
+        .find(|member| matches!(member.standing, Standing::Silent { kind, .. } if !kind.is_unresponsive()));
     Err(unasked.map_or_else(|| "no member answers".to_owned(), host::silent))
 }
 

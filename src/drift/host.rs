@@ -9,7 +9,7 @@ use crate::drift::memory::shown;
 use crate::drift::status::quota;
 use crate::drift::{CertificateEnd, Check, Input, RunOutcome, as_left, runtimes};
 use crate::observe::inventory::{
-    CertificateFacts, EtcdFacts, EtcdProcess, HostFacts, MemberFacts, NOT_ASKED, NOT_LET_IN, UNKNOWN_FILE_SYSTEM,
+    CertificateFacts, EtcdFacts, EtcdProcess, FailureKind, HostFacts, MemberFacts, UNKNOWN_FILE_SYSTEM,
 };
 use crate::plan::survey::{Standing, Survey, Surveyed};
 use crate::plan::{DISK_HEADROOM, QUOTA_SHARE_PERCENT, cure_of_not_asked};
@@ -84,8 +84,8 @@ fn etcd<'a>(member: &Surveyed<'a>) -> Result<&'a EtcdFacts, String> {
 /// Why nothing is known of what a member would answer.
 pub fn silent(member: &Surveyed<'_>) -> String {
     let text = match member.standing {
-        Standing::Silent { why, .. } if why.starts_with(NOT_ASKED) => "etcd was not asked",
-        Standing::Silent { why, .. } if why.starts_with(NOT_LET_IN) => "etcd does not let us ask",
+        Standing::Silent { kind, .. } if kind.is_not_asked() => "etcd was not asked",
+        Standing::Silent { kind: FailureKind::Denied { .. }, .. } => "etcd does not let us ask",
         _ => "etcd does not answer",
     };
     text.to_owned()
@@ -97,7 +97,9 @@ fn process<'a>(member: &Surveyed<'a>) -> Option<&'a EtcdProcess> {
 
 fn host_reachable(member: &Surveyed<'_>) -> Judged {
     match member.standing {
-        Standing::HostUnknown { why } => one(Some(Words::new("its host can be looked at", why))),
+        Standing::HostUnknown { why } => {
+            one(Some(Words::new("its host can be looked at", why).with_hints(&member.view.failure.hints)))
+        }
         _ => Ok(Vec::new()),
     }
 }
@@ -141,8 +143,8 @@ fn running(member: &Surveyed<'_>) -> Judged {
 fn answers(member: &Surveyed<'_>) -> Judged {
     facts(member)?;
     match member.standing {
-        Standing::Silent { why, .. } if !why.starts_with(NOT_ASKED) && !why.starts_with(NOT_LET_IN) => {
-            one(Some(Words::new("a member that runs answers", why)))
+        Standing::Silent { why, kind: FailureKind::NoAnswer | FailureKind::Tls, .. } => {
+            one(Some(Words::new("a member that runs answers", why).with_hints(&member.view.failure.hints)))
         }
         Standing::Stopped { .. } | Standing::NeverStarted { .. } => Err("it does not run".to_owned()),
         _ => Ok(Vec::new()),
@@ -152,8 +154,8 @@ fn answers(member: &Surveyed<'_>) -> Judged {
 fn asked(member: &Surveyed<'_>) -> Judged {
     facts(member)?;
     match member.standing {
-        Standing::Silent { why, .. } if why.starts_with(NOT_ASKED) => {
-            one(Some(Words::new("a member that runs can be asked", why).todo(cure_of_not_asked(why, member))))
+        Standing::Silent { why, kind, .. } if kind.is_not_asked() => {
+            one(Some(Words::new("a member that runs can be asked", why).todo(cure_of_not_asked(member))))
         }
         Standing::Stopped { .. } | Standing::NeverStarted { .. } => Err("it does not run".to_owned()),
         _ => Ok(Vec::new()),
@@ -162,15 +164,12 @@ fn asked(member: &Surveyed<'_>) -> Judged {
 
 fn let_in(member: &Surveyed<'_>) -> Judged {
     facts(member)?;
-    let seen = match member.standing {
-        Standing::Silent { why, .. } => match why.strip_prefix(NOT_LET_IN) {
-            Some(seen) => Some(seen.to_owned()),
-            None => return Err(silent(member)),
-        },
-        Standing::Serving { etcd, .. } => etcd.denied.clone(),
+    match member.standing {
+        Standing::Silent { kind: FailureKind::Denied { .. }, .. } | Standing::Serving { .. } => {}
+        Standing::Silent { .. } => return Err(silent(member)),
         _ => return Err("it does not run".to_owned()),
-    };
-    one(seen.map(|seen| Words::new("the member lets us ask", seen)))
+    }
+    one(member.denial().map(|(seen, hints)| Words::new("the member lets us ask", seen).with_hints(hints)))
 }
 
 fn healthy(member: &Surveyed<'_>) -> Judged {

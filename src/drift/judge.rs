@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::drift::{Check, Finding, Made, Outcome};
 use crate::observe::inventory::MemberView;
-use crate::units::{Advised, MemberName};
+use crate::units::{MemberName, one_line};
 
 /// The words of a finding.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -28,6 +28,11 @@ impl Words {
 
     pub fn todo(self, what: impl Into<String>) -> Self {
         Self { todo: Some(what.into()), ..self }
+    }
+
+    /// Prefers the underlying error's hints, if there are any, to the rule's default.
+    pub fn with_hints(self, hints: &[String]) -> Self {
+        if hints.is_empty() { self } else { self.todo(hints.join("; ")) }
     }
 }
 
@@ -56,7 +61,7 @@ impl<'a> Judge<'a> {
     pub fn take(&mut self, check: Check, view: Option<&MemberView>, judged: Judged) {
         let outcome = match judged {
             _ if self.ignored.contains(check.name()) => Outcome::Ignored,
-            Err(why) => Outcome::NotMade { why: Advised::of(&why).seen },
+            Err(why) => Outcome::NotMade { why: one_line(&why) },
             Ok(words) if words.is_empty() => Outcome::Holds,
             Ok(words) => {
                 self.findings.extend(words.into_iter().map(|words| finding(check, view, words)));
@@ -80,10 +85,6 @@ impl<'a> Judge<'a> {
 }
 
 fn finding(check: Check, view: Option<&MemberView>, words: Words) -> Finding {
-    // Who saw it may know better what to do about it than the rule does.
-    let Advised { seen, advice } = Advised::of(&words.found);
-    let todo =
-        if advice.is_empty() { words.todo.unwrap_or_else(|| check.rule().fix.to_owned()) } else { advice.join("; ") };
     Finding {
         check,
         severity: check.severity(),
@@ -91,7 +92,7 @@ fn finding(check: Check, view: Option<&MemberView>, words: Words) -> Finding {
         subject: words.subject,
         host: view.map(|view| view.host_label.clone()),
         declared: words.declared,
-        found: seen,
-        todo,
+        found: one_line(&words.found),
+        todo: words.todo.unwrap_or_else(|| check.rule().fix.to_owned()),
     }
 }

@@ -11,7 +11,7 @@ use crate::plan::model::Refusal;
 use crate::plan::options_differ;
 use crate::plan::replacing::{self, Notes};
 use crate::plan::survey::Survey;
-use crate::units::{Age, Span};
+use crate::units::{Advised, Age, Span};
 
 pub fn check(input: &Input<'_>, survey: &Survey<'_>, judge: &mut Judge) {
     judge.take(Check::ReplacementUnderWay, None, replacement(input));
@@ -115,7 +115,10 @@ fn newest_backup(input: &Input<'_>, bound: Age) -> Judged {
     let backup = match &input.memory.newest_backup {
         Ok(Some(backup)) => backup,
         Ok(None) => return one(Some(Words::new(declared, "no backup of this cluster"))),
-        Err(why) => return one(Some(Words::new(declared, why))),
+        Err(why) => {
+            let Advised { seen, advice } = Advised::of(why);
+            return one(Some(Words::new(declared, seen).with_hints(&advice)));
+        }
     };
     let Some(age) = age(&backup.taken_at, input.now) else {
         let found = format!("backup {} does not say when it was taken", backup.id);

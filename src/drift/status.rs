@@ -6,12 +6,10 @@ use time::OffsetDateTime;
 use crate::drift::checks::Nature;
 use crate::drift::{self, Check, Finding, Memory};
 use crate::knowledge::Knowledge;
-use crate::observe::inventory::{EtcdFacts, Inventory, kept_silent};
+use crate::observe::inventory::{EtcdFacts, Inventory};
 use crate::plan::survey::{Standing, Survey, Surveyed};
 use crate::spec::model::{Cluster, DriftPolicy};
-use crate::units::{
-    Advised, Bytes, ClusterId, ClusterName, MemberId, MemberName, RaftIndex, RaftTerm, Revision, Version,
-};
+use crate::units::{Bytes, ClusterId, ClusterName, MemberId, MemberName, RaftIndex, RaftTerm, Revision, Version};
 
 /// A cluster as it is.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -186,7 +184,7 @@ fn role(survey: &Survey<'_>, member: &Surveyed<'_>) -> Role {
         Standing::HostUnknown { .. } => Role::Unseen,
         Standing::Absent { .. } => Role::NotFound,
         Standing::NeverStarted { .. } | Standing::Stopped { .. } => Role::Down,
-        Standing::Silent { why, .. } if kept_silent(why) => Role::Silent,
+        Standing::Silent { kind, .. } if kind.is_unresponsive() => Role::Silent,
         Standing::Silent { .. } => Role::Unasked,
         Standing::Serving { etcd, .. } if survey.is_stranger(etcd) => Role::Stranger,
         Standing::Serving { etcd, .. } if etcd.is_learner => Role::Learner,
@@ -197,7 +195,7 @@ fn role(survey: &Survey<'_>, member: &Surveyed<'_>) -> Role {
 
 fn unwell(survey: &Survey<'_>, member: &Surveyed<'_>) -> Option<String> {
     match member.standing {
-        Standing::HostUnknown { why } => Some(Advised::of(why).seen),
+        Standing::HostUnknown { why } => Some(why.to_owned()),
         Standing::Absent { .. } => Some("nothing on its host looks like this member".to_owned()),
         Standing::NeverStarted { .. } => {
             Some("it does not run, and has no data where it is configured to have it".to_owned())
@@ -206,7 +204,7 @@ fn unwell(survey: &Survey<'_>, member: &Surveyed<'_>) -> Option<String> {
             let ended = member.host().and_then(|host| host.ended.as_ref());
             Some(["no process of it runs".to_owned()].into_iter().chain(ended.cloned()).collect::<Vec<_>>().join(": "))
         }
-        Standing::Silent { why, .. } => Some(Advised::of(why).seen),
+        Standing::Silent { why, .. } => Some(why.to_owned()),
         Standing::Serving { etcd, .. } => {
             let said = etcd.unhealthy.as_ref().map(|said| format!("it says {said}"));
             let both: Vec<String> = elsewhere(survey, etcd).into_iter().chain(said).collect();

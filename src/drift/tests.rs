@@ -10,7 +10,7 @@ use crate::drift::status::{self, Role, Status};
 use crate::drift::{
     AsLeft, Check, Drift, Finding, Input, LastRun, Memory, NewestBackup, Outcome, RunOutcome, Severity, find,
 };
-use crate::observe::inventory::{NOT_ASKED, NOT_LET_IN, NextStart, Seen};
+use crate::observe::inventory::{FailureKind, NextStart, Seen};
 use crate::plan::model::Replacement;
 use crate::plan::survey::Survey;
 use crate::plan::tests::builders::*;
@@ -319,34 +319,35 @@ fn members_that_are_not_well() {
     finds(empty, &[Check::MemberHasData, Check::MemberRunning]);
     let said = healthy("3.5.33").etcd("m1", |etcd| etcd.unhealthy = Some("{\"health\":\"false\"}".to_owned()));
     finds(said, &[Check::MembersHealthy]);
-    let silent = |why: &str| {
+    let silent = |kind: FailureKind| {
         let mut situation = healthy("3.5.33");
-        situation.view("m1").etcd = Seen::Unknown { why: why.to_owned() };
+        situation.view("m1").etcd = Seen::Unknown { why: "the same text".to_owned() };
+        situation.view("m1").failure.kind = kind;
         situation
     };
-    finds(silent("connection refused"), &[Check::MemberAnswers]);
-    finds(silent(&format!("{NOT_ASKED}/k cannot be read")), &[Check::MemberAsked]);
-    finds(silent(&format!("{NOT_LET_IN}a certificate is wanted")), &[Check::LetIn]);
+    finds(silent(FailureKind::NoAnswer), &[Check::MemberAnswers]);
+    finds(silent(FailureKind::NotAsked), &[Check::MemberAsked]);
+    finds(silent(FailureKind::Denied { error: "a certificate is wanted".to_owned() }), &[Check::LetIn]);
     finds(healthy("3.5.33").etcd("m1", |etcd| etcd.denied = Some("permission denied".to_owned())), &[Check::LetIn]);
 }
 
 /// Whoever is not let in knows nothing of the quorum, unless too many are down.
 #[test]
 fn a_quorum_is_called_lost_only_where_it_is() {
-    let unanswered = |mut there: Situation, members: &[&str], why: &str| {
+    let unanswered = |mut there: Situation, members: &[&str], kind: &FailureKind| {
         for member in members {
-            there.view(member).etcd = Seen::Unknown { why: why.to_owned() };
+            there.view(member).etcd = Seen::Unknown { why: "the same text".to_owned() };
+            there.view(member).failure.kind = kind.clone();
         }
         Survey::of(&there.inventory).holds_quorum()
     };
-    let denied = format!("{NOT_LET_IN}user name is empty");
-    let no_tls = format!("m1 (https://10.0.0.11:2379): {}: the certificate has expired", crate::etcd::NO_TLS);
-    for why in [denied.as_str(), &no_tls] {
-        assert_eq!(unanswered(healthy("3.5.33"), &["m1", "m2", "m3"], why), None, "{why}");
-        assert_eq!(unanswered(healthy("3.5.33").down("m2").down("m3"), &["m1"], why), Some(false), "{why}");
-        assert_eq!(unanswered(healthy("3.5.33"), &["m1"], why), Some(true), "{why}");
+    let denied = FailureKind::Denied { error: "user name is empty".to_owned() };
+    for why in [&denied, &FailureKind::Tls] {
+        assert_eq!(unanswered(healthy("3.5.33"), &["m1", "m2", "m3"], why), None, "{why:?}");
+        assert_eq!(unanswered(healthy("3.5.33").down("m2").down("m3"), &["m1"], why), Some(false), "{why:?}");
+        assert_eq!(unanswered(healthy("3.5.33"), &["m1"], why), Some(true), "{why:?}");
     }
-    assert_eq!(unanswered(healthy("3.5.33"), &["m1", "m2", "m3"], "connection refused"), Some(false));
+    assert_eq!(unanswered(healthy("3.5.33"), &["m1", "m2", "m3"], &FailureKind::NoAnswer), Some(false));
 }
 
 #[test]

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use crate::units::{Bytes, Revision};
+use crate::units::{Bytes, Hinted, Revision};
 
 /// How it is told that something answers on the member's port, and that we came to no terms with it.
 pub const NO_TLS: &str = "no TLS connection";
@@ -20,13 +20,13 @@ pub const NOT_FOR_LEARNERS: &str = "not supported for learner";
 pub enum EtcdError {
     #[error("{endpoint}: nothing answers: {reason}")]
     Dial { endpoint: String, reason: String },
-    #[error("{endpoint}: {NO_TLS}: {problem}\n  do: {fix}")]
+    #[error("{endpoint}: {NO_TLS}: {problem}")]
     Tls { endpoint: String, problem: String, fix: String },
     #[error("{endpoint}: {request}: no full answer within {deadline:?}")]
     Deadline { endpoint: String, request: String, deadline: Duration },
     #[error(
         "{endpoint}: {request}: no answer within {deadline:?} to a read that a majority of the members has to confirm: \
-         there may be no quorum\n  do: see with `quorate plan` which members are down, and bring them up"
+         there may be no quorum"
     )]
     NoQuorum { endpoint: String, request: String, deadline: Duration },
     #[error("{endpoint}: {request}: the answer stalled: {received} in {window:?}, at least {least} are expected")]
@@ -46,7 +46,7 @@ pub enum EtcdError {
     #[error("{endpoint}: {request}: this version of etcd has no such call")]
     Unsupported { endpoint: String, request: String },
     /// `to`: whom, and what etcd says to that.
-    #[error("{endpoint}: {request}: denied to {to}\n  do: {fix}")]
+    #[error("{endpoint}: {request}: denied to {to}")]
     Denied { endpoint: String, request: String, denial: Denial, to: String, fix: String },
     #[error("{endpoint}: {request}: revision {revision} has been compacted away")]
     Compacted { endpoint: String, request: String, revision: Revision },
@@ -56,6 +56,18 @@ pub enum EtcdError {
     Sink { endpoint: String, request: String, reason: String },
     #[error("{endpoint}: {request}: the snapshot is not whole: {problem}")]
     Snapshot { endpoint: String, request: String, problem: String },
+}
+
+impl Hinted for EtcdError {
+    fn hints(&self) -> Vec<String> {
+        let hint: &str = match self {
+            Self::Tls { fix, .. } => fix,
+            Self::NoQuorum { .. } => "see with `quorate plan` which members are down, and bring them up",
+            Self::Denied { fix, .. } => fix,
+            _ => return Vec::new(),
+        };
+        vec![hint.to_owned()]
+    }
 }
 
 /// What a client lacks that is not let in.

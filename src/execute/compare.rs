@@ -116,6 +116,7 @@ fn verdict(revision: Revision, answers: &[(&MemberName, HashKv)]) -> Option<Effe
         ],
         reason: format!("members hold different data at revision {revision}: {}", list(answers)),
         log: Vec::new(),
+        cause: None,
     })
 }
 

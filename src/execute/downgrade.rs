@@ -14,7 +14,7 @@ use crate::execute::effects::{Performer, done, skipped};
 use crate::journal::{Detail, EffectResult};
 use crate::knowledge::Feature;
 use crate::plan::model::{Action, DowngradeOrder, Step};
-use crate::units::{MemberName, Minor, Version};
+use crate::units::{Advised, Hinted, MemberName, Minor, Version};
 
 /// Between two looks at what the members say.
 const PAUSE: Duration = Duration::from_millis(100);
@@ -63,16 +63,19 @@ pub async fn enable(performer: &Performer<'_>, step: &Step) -> Result<EffectResu
     }
     Ok(match last {
         Some(error) => {
-            let EffectResult::Failed { reason, log, todo } = EffectResult::failed(&error.to_string(), Vec::new())
-            else {
-                return Err(error.into());
-            };
-            EffectResult::Failed { reason: format!("etcd does not go down to {}: {reason}", order.to), log, todo }
+            let Advised { seen: reason, advice: todo } = error.advised();
+            EffectResult::Failed {
+                reason: format!("etcd does not go down to {}: {reason}", order.to),
+                log: Vec::new(),
+                todo,
+                cause: None,
+            }
         }
         None => EffectResult::Failed {
             reason: format!("etcd answered that it goes down to {}, and no member says so in its status", order.to),
             log: Vec::new(),
             todo: Vec::new(),
+            cause: None,
         },
     })
 }
@@ -119,7 +122,7 @@ async fn cancel_at_last(
         "see in the leader's log why (\"failed to cancel downgrade\"); no member was stopped by this, and all serve"
             .to_owned(),
     ];
-    Ok(Err(EffectResult::Failed { reason, log: Vec::new(), todo }))
+    Ok(Err(EffectResult::Failed { reason, log: Vec::new(), todo, cause: None }))
 }
 
 fn told_elsewhere(other: Minor, order: &DowngradeOrder) -> EffectResult {

@@ -19,7 +19,7 @@ use crate::execute::world::World;
 use crate::journal::{Effect, EffectResult, Ending, Entry, GateStage};
 use crate::plan::model::{Action, Gate, Kind, Plan, Step, StepId};
 use crate::state::{JournalFile, Run};
-use crate::units::{Advised, MemberName, Span};
+use crate::units::{MemberName, Span};
 
 /// A look at members that takes longer says what is waited for.
 const LONG_LOOK: Duration = Duration::from_secs(1);
@@ -135,7 +135,7 @@ impl<'a> Driver<'a> {
         let answered = |name: &MemberName| plan.basis.members.get(name).is_some_and(|was| was.server_version.is_some());
         // Nobody was to bring up those that a backup found down.
         let looks = looks.into_iter().filter(|(member, _)| plan.kind != Kind::Backup || answered(member));
-        let silent = looks.filter_map(|(member, seen)| Some((member, Advised::of(seen.why()?).seen)));
+        let silent = looks.filter_map(|(member, seen)| Some((member, seen.why()?.to_owned())));
         let members: BTreeMap<_, _> = silent.collect();
         if members.is_empty() { Ok(()) } else { self.write(Entry::FellSilent { members }) }
     }
@@ -317,11 +317,13 @@ impl<'a> Driver<'a> {
                     for_what: vec![for_what],
                     waited_ms: millis(wait.elapsed(self.clock.elapsed())),
                     bound_ms: millis(bound),
+                    soaking: false,
                 });
             })
             .await;
             let now = self.clock.elapsed();
             let judgement = judge(gates, &look, wait.steady(now));
+            let soaking = judgement.soaking;
             match wait.take(judgement, ask_health, now) {
                 Verdict::Holds => {
                     if stage == GateStage::Before {
@@ -348,6 +350,7 @@ impl<'a> Driver<'a> {
                             for_what,
                             waited_ms: millis(wait.elapsed(now)),
                             bound_ms: millis(wait.bound()),
+                            soaking,
                         });
                     }
                 }

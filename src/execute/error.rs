@@ -7,7 +7,7 @@ use crate::etcd::EtcdError;
 use crate::plan::model::StepId;
 use crate::runtime::RuntimeError;
 use crate::state::StateError;
-use crate::units::{MemberName, Minor, Version};
+use crate::units::{Hinted, MemberName, Minor, Version};
 
 #[derive(Debug, thiserror::Error)]
 pub enum ExecuteError {
@@ -79,6 +79,18 @@ pub enum ExecuteError {
         if *suspended { format!(". Somebody has suspended it, and it hears nothing until `kill -CONT {pid}` on its host") } else { String::new() }
     )]
     WouldNotStop { member: MemberName, pid: u32, waited: Duration, suspended: bool },
+}
+
+impl Hinted for ExecuteError {
+    fn hints(&self) -> Vec<String> {
+        match self {
+            Self::Runtime(error) => error.hints(),
+            Self::Etcd(error) => error.hints(),
+            Self::State(error) => error.hints(),
+            Self::Backup(error) => error.hints(),
+            _ => Vec::new(),
+        }
+    }
 }
 
 fn told(said: &Option<String>) -> String {

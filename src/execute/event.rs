@@ -15,7 +15,15 @@ pub enum Event {
     /// A line of the journal was written.
     Journal(Line),
     /// Gates are being judged and do not hold yet.
-    Waiting { step: StepId, for_what: Vec<String>, waited_ms: u64, bound_ms: u64 },
+    Waiting {
+        step: StepId,
+        for_what: Vec<String>,
+        waited_ms: u64,
+        bound_ms: u64,
+        /// All gates pass, and only the soak time is left.
+        #[serde(skip)]
+        soaking: bool,
+    },
     /// Bytes are moving, or something takes its time.
     Progress {
         step: StepId,

@@ -6,7 +6,7 @@ use std::time::Duration;
 use crate::execute::ExecuteError;
 use crate::observe::inventory::{Alarm, EtcdFacts, ListedMember, Seen};
 use crate::plan::model::{Gate, MemberAction};
-use crate::units::{Advised, MemberId, MemberName, Minor, RaftIndex, RaftTerm, Sha256, Version};
+use crate::units::{MemberId, MemberName, Minor, RaftIndex, RaftTerm, Sha256, Version};
 
 /// How far a voter may be behind the leader and still count as caught up when another member is to be stopped.
 pub const QUORUM_LAG: RaftIndex = RaftIndex(1000);
@@ -45,6 +45,8 @@ pub struct Judgement {
     pub serves: bool,
     /// Which gates do not hold, by their place. Those that wait for time are not among them.
     pub unmet: BTreeSet<usize>,
+    /// Only the soak time is left.
+    pub soaking: bool,
     /// What is left of the waits for time, once nothing else is missing.
     pub time_left: Duration,
 }
@@ -135,6 +137,8 @@ pub fn judge(gates: &[Gate], look: &Look, steady: Duration) -> Judgement {
             {
                 let left = span.duration() - steady;
                 let left_s = left.as_secs_f32().ceil();
+                let is_only_wait = judgement.waiting.is_empty() || judgement.soaking;
+                judgement.soaking = is_only_wait && matches!(gate, Gate::Soak { .. });
                 judgement.waiting.push(match gate {
                     Gate::Soak { .. } => format!("soak: all have to stay healthy for {left_s:.0} s more"),
                     _ => format!("settling of v2 data: {left_s:.0} s left"),
@@ -230,7 +234,7 @@ fn storage_version(look: &Look, minor: Minor, judgement: &mut Judgement) {
 fn unanswered(look: &Look, judgement: &mut Judgement) {
     for (name, seen) in &look.members {
         if let Seen::Unknown { why } = seen {
-            let sentence = format!("{name} does not answer: {}", Advised::of(why).seen);
+            let sentence = format!("{name} does not answer: {why}");
             if !judgement.waiting.contains(&sentence) {
                 judgement.blame(name, sentence);
             }
@@ -372,7 +376,7 @@ fn runs_version(look: &Look, member: &MemberName, version: &str, sha256: Sha256,
 
 fn unanswered_one(look: &Look, member: &MemberName, judgement: &mut Judgement) {
     let why = look.members.get(member).and_then(Seen::why).unwrap_or("it was not asked");
-    let sentence = format!("{member} does not answer: {}", Advised::of(why).seen);
+    let sentence = format!("{member} does not answer: {why}");
     if !judgement.waiting.contains(&sentence) {
         judgement.blame(member, sentence);
     }

@@ -356,7 +356,7 @@ pub async fn start_member(
                      started it, before the new binary was in place",
                     action.member, started.pid
                 );
-                return Ok(EffectResult::Failed { reason, log: Vec::new(), todo: Vec::new() });
+                return Ok(EffectResult::Failed { reason, log: Vec::new(), todo: Vec::new(), cause: None });
             }
             looks.note_started(&action.member, &started);
             Ok(done(Detail::Started { pid: started.pid }))

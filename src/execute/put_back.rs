@@ -14,7 +14,7 @@ use crate::plan::model::MemberAction;
 use crate::runtime::{
     Digest, MemberNow, Room, Service, StopOutcome, SwapBack, find_kept, is_running, start, stop, swap_back,
 };
-use crate::units::MemberName;
+use crate::units::{Hinted, MemberName};
 
 /// The old binary again, running: whatever the failed attempt left.
 pub async fn put_back(
@@ -38,7 +38,8 @@ pub async fn put_back(
             Ok(()) | Err(ExecuteError::OldBinaryGone { .. }) => {}
             Err(error) => performer.notice(format!(
                 "{} runs its old binary, and what it is started from next could not be put back: {error}",
-                action.member
+                action.member,
+                error = error.with_inline_hints()
             )),
         }
         bring_along(performer, &action.member).await;
@@ -79,7 +80,10 @@ async fn bring_along(performer: &Performer<'_>, name: &MemberName) {
     if let Service::Systemd { .. } = member.site.service
         && let Err(error) = start(&member.host, &member.site, START_WATCH).await
     {
-        performer.notice(format!("services that were stopped with {name} may be down still: {error}"));
+        performer.notice(format!(
+            "services that were stopped with {name} may be down still: {error}",
+            error = error.with_inline_hints()
+        ));
     }
 }
 

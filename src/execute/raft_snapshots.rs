@@ -78,6 +78,7 @@ pub async fn take(performer: &Performer<'_>, step: &Step) -> Result<EffectResult
             for_what: vec![for_what],
             waited_ms: millis(begun.elapsed()),
             bound_ms: millis(wanted.within.duration()),
+            soaking: false,
         });
     };
     loop {
@@ -205,6 +206,7 @@ fn not_taken(names: &[&str], start: RaftIndex, when: &str) -> EffectResult {
              of the data was changed"
                 .to_owned(),
         ],
+        cause: None,
     }
 }
 
@@ -226,6 +228,7 @@ fn holds_v2_keys(names: &[String], cluster: &Cluster) -> EffectResult {
                  deleted"
             ),
         ],
+        cause: None,
     }
 }
 

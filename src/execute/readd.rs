@@ -20,7 +20,7 @@ use crate::runtime::{
     DataPaths, InPlace, Service, StartOutcome, end_joining, look_at_data, mark_replacement, set_data_aside,
     start_joining, unmark_replacement,
 };
-use crate::units::{MemberId, MemberName, Span};
+use crate::units::{Hinted, MemberId, MemberName, Span};
 
 /// For a change of the list to be asked for, and to be seen on every other member: an election may come between.
 const LIST_BOUND: Duration = Duration::from_secs(60);
@@ -110,7 +110,7 @@ pub async fn leave(
         if let Some(client) = readding.peer(performer, &look) {
             for id in &gone {
                 // A leader that has just gone answers with an error, and does it all the same: the list tells.
-                said = client.v2_remove_member(*id).await.err().map(|error| error.to_string());
+                said = client.v2_remove_member(*id).await.err().map(|error| error.advised().pack());
             }
         }
         tokio::time::sleep(LIST_PAUSE).await;
@@ -153,7 +153,11 @@ pub async fn join(
             [] => {
                 if let Some(client) = readding.peer(performer, &look) {
                     asked = true;
-                    said = client.v2_add_member(&readding.before.peer_urls).await.err().map(|error| error.to_string());
+                    said = client
+                        .v2_add_member(&readding.before.peer_urls)
+                        .await
+                        .err()
+                        .map(|error| error.advised().pack());
                 }
             }
             // Some have not heard of it yet; or of its leaving.

@@ -19,7 +19,7 @@ use crate::runtime::{
     DataPaths, Digest, Laid, MemberNow, Room, StopOutcome, Swap, SwapState, commit_swap, give_up_points, is_running,
     lay_ready, mark_replacement, replace_data, start, stop, swap_binary, unmark_replacement,
 };
-use crate::units::{Bytes, MemberName, Span};
+use crate::units::{Bytes, Hinted, MemberName, Span};
 
 /// Copies of the rollback points, on all hosts at once, while the members run.
 pub async fn lay_all_ready(performer: &Performer<'_>, step: &Step) -> Result<EffectResult, ExecuteError> {
@@ -103,7 +103,7 @@ pub async fn stop_all(
             Ok(StopOutcome::StillAlive { pid, waited, suspended }) => {
                 wrong.push(ExecuteError::WouldNotStop { member: name.clone(), pid, waited, suspended }.to_string());
             }
-            Err(error) => wrong.push(format!("{name}: {error}")),
+            Err(error) => wrong.push(format!("{name}: {error}", error = error.with_inline_hints())),
         }
     }
     if wrong.is_empty() {
@@ -111,7 +111,7 @@ pub async fn stop_all(
         return Ok(done(Detail::AllStopped { took_ms }));
     }
     wrong.extend(start_again(performer, &stopped).await);
-    Ok(EffectResult::Failed { reason: wrong.join("; "), log: Vec::new(), todo: Vec::new() })
+    Ok(EffectResult::Failed { reason: wrong.join("; "), log: Vec::new(), todo: Vec::new(), cause: None })
 }
 
 async fn running(performer: &Performer<'_>, members: &[MemberName]) -> Result<usize, ExecuteError> {
@@ -155,7 +155,7 @@ async fn start_again(performer: &Performer<'_>, stopped: &[&MemberName]) -> Vec<
         };
         match started {
             Ok(_) => format!("{name} was started again"),
-            Err(error) => format!("{name} could not be started again: {error}"),
+            Err(error) => format!("{name} could not be started again: {error}", error = error.with_inline_hints()),
         }
     });
     join_all(each).await
@@ -200,7 +200,7 @@ pub async fn mark(performer: &Performer<'_>, step: &Step) -> Result<EffectResult
     };
     let wrong = too_early(performer, step, replacement).await?;
     if !wrong.is_empty() {
-        return Ok(EffectResult::Failed { reason: wrong.join("; "), log: Vec::new(), todo: Vec::new() });
+        return Ok(EffectResult::Failed { reason: wrong.join("; "), log: Vec::new(), todo: Vec::new(), cause: None });
     }
     let replacement =
         Replacement { id: Some(id_of(performer, replacement.id.as_deref()).to_owned()), ..(**replacement).clone() };

@@ -218,7 +218,7 @@ fn unlike_backup(reason: String) -> EffectResult {
         "nothing was deleted: the data of before is on each host, in the folder that ends in .quorate-replaced-…"
             .to_owned(),
     ];
-    EffectResult::Failed { reason, log: Vec::new(), todo }
+    EffectResult::Failed { reason, log: Vec::new(), todo, cause: None }
 }
 
 enum Unequal {

@@ -26,5 +26,6 @@ pub async fn delete(performer: &Performer<'_>, step: &Step) -> Result<EffectResu
         reason: format!("{keys} keys of the v2 API were deleted, and there are new ones: somebody writes them still"),
         log: Vec::new(),
         todo: vec!["stop the clients that write through the v2 API: the next version has none".to_owned()],
+        cause: None,
     })
 }

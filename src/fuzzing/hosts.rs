@@ -95,6 +95,7 @@ fn decide(declared: &Cluster, facts: HostFacts, others: [HostFacts; 2]) -> Optio
             .map(|(place, host)| MemberView {
                 name: declared.members[place].name.clone(),
                 host_label: format!("deploy@10.0.0.{}", 11 + place),
+                failure: crate::observe::inventory::Failure::default(),
                 host: Seen::Known(host),
                 etcd: Seen::Known(etcd(place + 1)),
             })
@@ -157,6 +158,7 @@ fn etcd(number: usize) -> EtcdFacts {
         watch_streams: None,
         auth_enabled: Some(false),
         denied: None,
+        denied_hints: Vec::new(),
     }
 }
 

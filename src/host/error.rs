@@ -3,24 +3,22 @@
 use std::time::Duration;
 
 use super::connect_errors::Trouble;
+use crate::units::Hinted;
 
 #[derive(Debug, thiserror::Error)]
 pub enum HostError {
     /// No connection could be made. Nothing was run.
-    #[error("{host}: cannot connect: {reason}\n  do: {fix}")]
+    #[error("{host}: cannot connect: {reason}")]
     Connect { host: String, reason: String, fix: String },
     /// Logged in, but the account cannot run commands as declared: no shell, no sudo. Nothing was run.
-    #[error("{host}: `{command}` was not run: {reason}\n  do: {fix}")]
+    #[error("{host}: `{command}` was not run: {reason}")]
     Access { host: String, command: String, reason: String, fix: String },
     /// The connection was lost while the command ran, and made again; what was left of the command there was told to
     /// end. What it did is not known: run it again if it can be, or look before deciding anything.
     #[error("{host}: the connection was lost during `{command}`: {reason}")]
     Interrupted { host: String, command: String, reason: String },
     /// The connection is gone, and could not be made again in time. Whether the command did anything is not known.
-    #[error(
-        "{host}: the connection was lost during `{command}`: {reason}\n  do: see that the host is up and reachable, then \
-         go on"
-    )]
+    #[error("{host}: the connection was lost during `{command}`: {reason}")]
     Lost { host: String, command: String, reason: String },
     /// The command was told to end, where that was possible. Whether it took effect is not known.
     #[error("{host}: `{command}` did not end, or left its output open, within {deadline:?}")]
@@ -34,6 +32,21 @@ pub enum HostError {
     Dial { host: String, address: String, port: u16, reason: String },
     #[error("{host}: {path}: {reason}")]
     Transfer { host: String, path: String, reason: String },
+}
+
+impl Hinted for HostError {
+    fn hints(&self) -> Vec<String> {
+        let hint: &str = match self {
+            Self::Connect { fix, .. } => fix,
+            Self::Access { fix, .. } => fix,
+            Self::Lost { .. } => {
+                "see that the host is up and reachable, then \
+         go on"
+            }
+            _ => return Vec::new(),
+        };
+        vec![hint.to_owned()]
+    }
 }
 
 /// Why a connection went, and why it could not be made again.

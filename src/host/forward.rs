@@ -16,6 +16,7 @@ use super::connect_errors::Trouble;
 use super::error::{not_again, shown};
 use super::ssh::{SshLink, chain, read_log};
 use super::{ByteStream, Host, HostError, Link};
+use crate::units::Advised;
 
 /// Sockets of ours that lead to an address and port as the host sees them.
 #[derive(Default)]
@@ -123,11 +124,10 @@ impl Forwarded {
         let log = String::from_utf8_lossy(log.get(self.log_from..).unwrap_or_default()).into_owned();
         let reason = match log.lines().rev().find_map(|line| line.split_once("open failed: ")) {
             Some((_, why)) if why.contains("prohibited") => {
-                format!(
-                    "{}: sshd there does not allow forwards\n  do: let it: `AllowTcpForwarding local` in its sshd_config (for this \
-                     account alone, in a `Match User` block), and no PermitOpen that leaves out etcd's client port",
-                    shown(why.as_bytes())
-                )
+                let message = format!("{}: sshd there does not allow forwards", shown(why.as_bytes()));
+                let hint = "let it: `AllowTcpForwarding local` in its sshd_config (for this \
+                     account alone, in a `Match User` block), and no PermitOpen that leaves out etcd's client port";
+                Advised::new(message, hint).pack()
             }
             Some((_, why)) => shown(why.as_bytes()),
             None => "the connection was closed before the first byte".to_owned(),

@@ -17,6 +17,7 @@ use super::link::{Ended, Link, LinkError, Running};
 use super::reconnect::Reconnecting;
 use super::{Host, HostError};
 use crate::spec::model::Become;
+use crate::units::Hinted;
 
 const SCRIPT: &str = include_str!("lock.sh");
 
@@ -90,6 +91,15 @@ pub enum LockError {
     Failed { host: String, path: String, reason: String },
     #[error(transparent)]
     Host(#[from] HostError),
+}
+
+impl Hinted for LockError {
+    fn hints(&self) -> Vec<String> {
+        match self {
+            Self::Host(error) => error.hints(),
+            Self::Taken { .. } | Self::Failed { .. } => Vec::new(),
+        }
+    }
 }
 
 /// A lock that is held. It goes when this is dropped.

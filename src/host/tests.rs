@@ -13,7 +13,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use super::*;
 use crate::host::tests::sshd::Sshd;
 use crate::spec::model::Ssh;
-use crate::units::Span;
+use crate::units::{Hinted, Span};
 
 const HOSTILE: &[&str] = &[
     "",
@@ -344,7 +344,7 @@ async fn paths_that_ssh_would_expand_are_used_as_they_are() {
         assert_eq!(&banner, b"SSH-", "{name}");
 
         std::fs::write(dir.join("ssh_config"), "NoSuchOption yes\n").unwrap();
-        let error = Host::connect(&connection, &dir.join(".quorate")).await.err().unwrap().to_string();
+        let error = Host::connect(&connection, &dir.join(".quorate")).await.err().unwrap().advised().pack();
         assert!(error.contains(name) && !error.contains("quorate-ssh-"), "{error}");
     }
 }
@@ -371,7 +371,7 @@ async fn a_port_where_nothing_listens_is_said_to_be_one() {
 async fn host_and_user_keys_are_checked_and_the_fix_is_named() {
     let sshd = Sshd::start("");
     let connect_error = async |ssh: Ssh| match sshd.connect_as(ssh).await {
-        Err(error @ HostError::Connect { .. }) => error.to_string(),
+        Err(error @ HostError::Connect { .. }) => error.advised().pack(),
         Err(other) => panic!("{other}"),
         Ok(_) => panic!("connected"),
     };
@@ -429,7 +429,7 @@ async fn an_account_without_a_shell_is_told_from_a_command_that_fails() {
     let host = sshd.connect().await;
     let error = host.run(&Command::new("true", &[])).await.unwrap_err();
     assert!(matches!(error, HostError::Access { .. }), "{error}");
-    assert!(error.to_string().contains("not available") && error.to_string().contains("/bin/sh"), "{error}");
+    assert!(error.advised().pack().contains("not available") && error.to_string().contains("/bin/sh"), "{error}");
 }
 
 #[tokio::test]
@@ -455,7 +455,7 @@ async fn sudo_is_used_and_its_refusals_are_told_apart() {
     assert_eq!(output.stdout, b"by=\n");
 
     with_sudo("echo 'sudo: a password is required' >&2; exit 1");
-    let error = host.run(&command).await.unwrap_err().to_string();
+    let error = host.run(&command).await.unwrap_err().advised().pack();
     assert!(error.contains("sudo wants a password") && error.contains("NOPASSWD"), "{error}");
     // A command that fails by itself and talks of sudo is no refusal of sudo.
     let output = host

@@ -3,16 +3,14 @@
 //! Errors of the connection and of the etcd client advise changing the spec, which does not exist yet.
 
 use super::{Asked, PASSWORD, Reach};
-use crate::etcd::NO_TLS;
-use crate::observe::inventory::{HostFacts, Inventory, MemberFacts, MemberView, NOT_ASKED, NOT_LET_IN, NOT_THERE};
+use crate::observe::inventory::{FailureKind, HostFacts, Inventory, MemberFacts, MemberView};
 use crate::plan::checks::advice::BECOME_ROOT;
 use crate::units::Advised;
 
 /// Explains why the member cannot be imported, if the cause is missing rights or credentials.
 pub(super) fn denial(view: &MemberView, asked: &Asked) -> Option<String> {
     let host = view.host.known()?;
-    let explained =
-        |seen: &str, advice: &str| format!("{}: {}\n  do: {advice}", view.host_label, Advised::of(seen).seen);
+    let explained = |seen: &str, advice: &str| Advised::new(format!("{}: {seen}", view.host_label), advice).pack();
     let why = match view.etcd.known() {
         Some(etcd) if host.member.is_some() => return Some(explained(etcd.denied.as_ref()?, &to_log_in(asked))),
         _ => view.etcd.why().unwrap_or_default(),
@@ -23,7 +21,8 @@ pub(super) fn denial(view: &MemberView, asked: &Asked) -> Option<String> {
         let advice = if host.unprivileged { as_root(asked) } else { "fix that on the host, then import again" };
         return Some(explained(&format!("etcd runs, but its configuration is unknown: {notes}"), advice));
     }
-    if let Some(seen) = why.strip_prefix(NOT_LET_IN) {
+    let kind = &view.failure.kind;
+    if let FailureKind::Denied { error: seen } = kind {
         return Some(explained(seen, &to_log_in(asked)));
     }
     if host.unprivileged {
@@ -34,11 +33,12 @@ pub(super) fn denial(view: &MemberView, asked: &Asked) -> Option<String> {
             let seen = format!("this account may not read the environment of etcd, and etcd was not reached: {why}");
             return Some(explained(&seen, as_root(asked)));
         }
-        if why.starts_with(NOT_ASKED) && !why.contains(NOT_THERE) {
+        if *kind == FailureKind::NotAsked {
             return Some(explained(why, as_root(asked)));
         }
     }
-    (is_running && (why.contains(NO_TLS) || why.contains(NOT_THERE))).then(|| explained(why, to_pass_tls(asked)))
+    (is_running && matches!(kind, FailureKind::Tls | FailureKind::FileMissing))
+        .then(|| explained(why, to_pass_tls(asked)))
 }
 
 fn as_root(asked: &Asked) -> &'static str {

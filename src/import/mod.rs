@@ -17,7 +17,7 @@ use std::collections::BTreeSet;
 
 use crate::observe::inventory::{Inventory, MemberView};
 use crate::plan::survey::Survey;
-use crate::units::{Advised, ClusterName, Version};
+use crate::units::{Advised, ClusterName, Hinted, Version};
 
 pub(crate) use access::missing_rights;
 pub use draft::{Target, TargetError, draft, follow};
@@ -75,12 +75,15 @@ pub struct Asked {
 #[error("no spec can be made of what was seen: {}", together(.0))]
 pub struct ImportError(pub Vec<String>);
 
-/// What was seen, then what to do about all of it.
 fn together(reasons: &[String]) -> String {
-    let reasons: Vec<Advised> = reasons.iter().map(|reason| Advised::of(reason)).collect();
-    let seen: Vec<&str> = reasons.iter().map(|reason| reason.seen.as_str()).collect();
-    let advice: BTreeSet<&String> = reasons.iter().flat_map(|reason| &reason.advice).collect();
-    seen.join("; ") + &advice.into_iter().map(|what| format!("\n  do: {what}")).collect::<String>()
+    reasons.iter().map(|reason| Advised::of(reason).seen).collect::<Vec<_>>().join("; ")
+}
+
+impl Hinted for ImportError {
+    fn hints(&self) -> Vec<String> {
+        let hints: BTreeSet<String> = self.0.iter().flat_map(|reason| Advised::of(reason).advice).collect();
+        hints.into_iter().collect()
+    }
 }
 
 /// The newest version that a member runs; and who runs what, where that is not all one: an upgrade was begun.

@@ -7,7 +7,7 @@ use super::text::quoted;
 use super::{Asked, ImportError, RunBy, Target, access};
 use crate::observe::inventory::{EtcdProcess, HostFacts, Inventory, MemberView};
 use crate::plan::IN_A_CONTAINER;
-use crate::units::MemberName;
+use crate::units::{Advised, MemberName};
 
 /// Units that let people in, or do what they planned: an etcd that somebody started by hand may be counted to one of them.
 /// To stop that unit would be to lock everybody out.
@@ -204,12 +204,17 @@ pub(super) fn nobody(view: &MemberView, target: Option<&Target>, asked: &Asked) 
     {
         let unit = target.and_then(|target| asked.unit_of(target)).unwrap_or(usual);
         let ended = facts.ended.as_ref().map(|ended| format!(": {ended}")).unwrap_or_default();
-        return format!("{host}: {unit} does not run{ended}\n  do: `systemctl start {unit}` there, then import again");
+        return Advised::new(
+            format!("{host}: {unit} does not run{ended}"),
+            format!("`systemctl start {unit}` there, then import again"),
+        )
+        .pack();
     }
     match (view.host.known().filter(|host| host.member.is_none()), &asked.run_by) {
         (Some(facts), RunBy::Unit(usual)) => match meant(facts, target).first() {
             Some(process) if process.in_container => {
-                format!("{host}: process {} runs {} in a container\n  do: {IN_A_CONTAINER}", process.pid, process.exe)
+                let message = format!("{host}: process {} runs {} in a container", process.pid, process.exe);
+                Advised::new(message, IN_A_CONTAINER).pack()
             }
             Some(process) => format!(
                 "{host}: process {} runs {}, under no systemd unit of its own, and quorate has not started it: let a unit run it, then \
@@ -222,7 +227,9 @@ pub(super) fn nobody(view: &MemberView, target: Option<&Target>, asked: &Asked) 
             }
         },
         (Some(_), RunBy::Folder(dir)) => format!("{host}: no member that quorate started runs below {dir}"),
-        (None, _) if why.starts_with(host.as_str()) => why.to_owned(),
-        (None, _) => format!("{host}: {why}"),
+        (None, _) => {
+            let seen = if why.starts_with(host.as_str()) { why.to_owned() } else { format!("{host}: {why}") };
+            Advised { seen, advice: view.failure.hints.clone() }.pack()
+        }
     }
 }

@@ -9,7 +9,7 @@ use crate::observe::inventory::EtcdProcess;
 use crate::plan::tests::builders::*;
 use crate::spec::model::{Cluster, Connection, Runtime};
 use crate::spec::{Inputs, load};
-use crate::units::ClusterId;
+use crate::units::{ClusterId, Hinted};
 
 fn target(text: &str) -> Target {
     text.parse().unwrap()
@@ -145,7 +145,7 @@ fn a_member_in_a_container_is_not_taken_over() {
         let process = &mut host.processes[0];
         (process.unit, process.in_container, process.is_declared_member) = (None, true, false);
     });
-    let error = follow(&named(), &contained.inventory).unwrap_err().to_string();
+    let error = follow(&named(), &contained.inventory).unwrap_err().advised().pack();
     assert!(error.contains("10.0.0.12: process 700 runs /usr/bin/etcd in a container"), "{error}");
     assert!(error.contains("\n  do: quorate upgrades members that systemd runs"), "{error}");
 }
@@ -203,7 +203,7 @@ fn members_under_units_of_different_names_say_each_its_own() {
 #[test]
 fn hosts_of_different_clusters_are_told_apart() {
     let two = healthy("3.5.33").etcd("m3", |etcd| etcd.cluster_id = ClusterId(5));
-    let error = follow(&named(), &two.inventory).unwrap_err().to_string();
+    let error = follow(&named(), &two.inventory).unwrap_err().advised().pack();
     assert!(error.contains("10.0.0.11 and deploy@10.0.0.13 run members of different clusters"), "{error}");
 }
 
@@ -214,7 +214,7 @@ fn a_host_without_a_name_that_does_not_answer_is_no_second_member() {
     let next = follow(&asked(&["10.0.0.11", "10.0.0.12", "10.0.0.13"]), &silent.inventory).unwrap().unwrap();
     let names: Vec<&str> = next.targets.iter().map(|target| target.name.as_ref().unwrap().as_str()).collect();
     assert_eq!(names, ["m1", "m2", "m3"]);
-    let error = spec_text(&next, &silent.inventory, &KNOWLEDGE).unwrap_err().to_string();
+    let error = spec_text(&next, &silent.inventory, &KNOWLEDGE).unwrap_err().advised().pack();
     assert!(error.contains("m3: ") && error.contains("no route to host"), "{error}");
 }
 
@@ -263,13 +263,13 @@ fn what_cannot_be_seen_is_told_and_no_spec_is_made() {
     let error = follow(&named(), &nobody.inventory).unwrap_err();
     assert!(error.to_string().contains("no route to host"), "{error}");
     nobody = healthy("3.5.33").down("m3");
-    assert!(spec_text(&named(), &nobody.inventory, &KNOWLEDGE).unwrap_err().to_string().contains("m3: "));
+    assert!(spec_text(&named(), &nobody.inventory, &KNOWLEDGE).unwrap_err().advised().pack().contains("m3: "));
     let never = healthy("3.5.33").also_listed(|fourth| fourth.name.clear());
-    assert!(follow(&named(), &never.inventory).unwrap_err().to_string().contains("never started"));
+    assert!(follow(&named(), &never.inventory).unwrap_err().advised().pack().contains("never started"));
     let elsewhere = Asked { reach: Reach::Local, targets: vec![Target::unnamed_here()], ..named() };
     let mut one = healthy("3.5.33");
     one.inventory.members.truncate(1);
-    assert!(follow(&elsewhere, &one.inventory).unwrap_err().to_string().contains("on another host"));
+    assert!(follow(&elsewhere, &one.inventory).unwrap_err().advised().pack().contains("on another host"));
 }
 
 #[test]
@@ -392,7 +392,7 @@ fn a_process_that_somebody_started_by_hand_is_told_of_and_never_taken_for_sshds(
             host.processes[0].exe = "/usr/bin/etcd".to_owned();
             host.processes[0].unit = unit.map(str::to_owned);
         });
-        let error = follow(&named(), &by_hand.inventory).unwrap_err().to_string();
+        let error = follow(&named(), &by_hand.inventory).unwrap_err().advised().pack();
         assert!(error.contains("process 700 runs /usr/bin/etcd, under no systemd unit of its own"), "{error}");
     }
 }
@@ -483,9 +483,12 @@ fn a_store_that_root_cannot_write_to_is_moved() {
 #[test]
 fn advice_names_options_of_import_and_none_that_was_given() {
     let error =
-        |found: &Situation, asked: &Asked| spec_text(asked, &found.inventory, &KNOWLEDGE).unwrap_err().to_string();
-    let denied = "user name is empty\n  do: set `user` in the `client` block".to_owned();
-    let with_auth = healthy("3.5.33").every_etcd(|etcd| etcd.denied = Some(denied.clone()));
+        |found: &Situation, asked: &Asked| spec_text(asked, &found.inventory, &KNOWLEDGE).unwrap_err().advised().pack();
+    let denied = "user name is empty".to_owned();
+    let with_auth = healthy("3.5.33").every_etcd(|etcd| {
+        etcd.denied = Some(denied.clone());
+        etcd.denied_hints = vec!["set `user` in the `client` block".to_owned()];
+    });
     let advice = error(&with_auth, &named());
     assert!(advice.contains("-etcd-user=root") && !advice.contains("`client` block"), "{advice}");
     let advice = error(&with_auth, &Asked { etcd_user: Some("ann".to_owned()), ..named() });

@@ -9,8 +9,9 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use self::availability::Answers;
+use crate::legacy;
 use crate::plan::model::{Operation, StepId};
-use crate::units::{Advised, Bytes, MemberId, MemberName, Minor, RaftIndex, Revision, Sha256, Version};
+use crate::units::{Advised, Bytes, Hinted, MemberId, MemberName, Minor, RaftIndex, Revision, Sha256, Version};
 
 /// Format of a journal line.
 pub const JOURNAL_FORMAT: u32 = 1;
@@ -224,7 +225,18 @@ pub enum EffectResult {
         /// What to do about it, where that is known.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         todo: Vec<String>,
+        /// Set if later runs need to know how it failed.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        cause: Option<FailureCause>,
     },
+}
+
+/// A way in which an effect can fail that later decisions depend on.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum FailureCause {
+    /// Every member exited right after it was started, so none of them has served.
+    AllMembersExited,
 }
 
 /// The first signal that asked a run to stop.
@@ -248,7 +260,18 @@ impl EffectResult {
     /// By an error's text: what was seen, and what to do.
     pub fn failed(error: &str, log: Vec<String>) -> Self {
         let Advised { seen, advice } = Advised::of(error);
-        Self::Failed { reason: seen, log, todo: advice }
+        Self::Failed { reason: seen, log, todo: advice, cause: None }
+    }
+
+    pub(crate) fn from_error(error: &impl Hinted, log: Vec<String>) -> Self {
+        let Advised { seen, advice } = error.advised();
+        Self::Failed { reason: seen, log, todo: advice, cause: None }
+    }
+
+    /// The cause of a failure. Journals that predate the `cause` field have it at the start of the reason.
+    pub(crate) fn failure_cause(&self) -> Option<FailureCause> {
+        let Self::Failed { reason, cause, .. } = self else { return None };
+        cause.or_else(|| reason.starts_with(legacy::ALL_MEMBERS_EXITED).then_some(FailureCause::AllMembersExited))
     }
 }
 

@@ -7,9 +7,9 @@ use futures_util::future::join_all;
 
 use crate::etcd::{AuthState, Client, Consistency, EtcdError, Health, NOT_FOR_LEARNERS, V2Content, VersionAnswer};
 use crate::knowledge::{ClientApi, Feature, Features, Knowledge};
-use crate::observe::inventory::{Alarm, EtcdFacts, NOT_LET_IN, Seen};
+use crate::observe::inventory::{Alarm, EtcdFacts, Seen, Unobserved};
 use crate::spec::model::Toggle;
-use crate::units::{Advised, Bytes, MemberId, MemberName, Revision, Version};
+use crate::units::{Advised, Bytes, Hinted, MemberId, MemberName, Revision, Version};
 
 /// How much is asked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -44,7 +44,7 @@ pub async fn quick(
         let asking = ask(client, options.last_versions.get(name), depth, options.knowledge);
         let seen = match tokio::time::timeout(options.deadline, asking).await {
             Ok(Ok(facts)) => Seen::Known(facts),
-            Ok(Err(why)) => Seen::Unknown { why },
+            Ok(Err(Unobserved { why, .. })) => Seen::Unknown { why },
             Err(_) => {
                 Seen::Unknown { why: format!("{}: no full answer within {:?}", client.label(), options.deadline) }
             }
@@ -75,26 +75,23 @@ pub fn lists_of_learners<'f>(known: impl Iterator<Item = &'f mut EtcdFacts>) {
 }
 
 /// Asks one member. With a version to expect, everything is asked at once; else its version first.
-pub async fn ask(
+pub(super) async fn ask(
     client: &Client,
     expected: Option<&Version>,
     depth: Depth,
     knowledge: &Knowledge,
-) -> Result<EtcdFacts, String> {
+) -> Result<EtcdFacts, Unobserved> {
     if let Some(expected) = expected {
         match all(client, client.version(), &knowledge.features(expected), depth, knowledge).await {
             Ok(facts) if facts.server_version.minor() == expected.minor() => return Ok(facts),
-            Err(error) if error.is_unreachable() => return Err(error.to_string()),
+            Err(error) if error.is_unreachable() => return Err(error.into()),
             // Nothing about the version: to ask once more would be one more failed login.
-            Err(error @ EtcdError::Denied { .. }) => return Err(format!("{NOT_LET_IN}{error}")),
+            Err(error @ EtcdError::Denied { .. }) => return Err(error.into()),
             // Another version than expected: it may have to be asked in another way.
             Ok(_) | Err(_) => {}
         }
     }
-    told(client, depth, knowledge).await.map_err(|error| match error {
-        EtcdError::Denied { .. } => format!("{NOT_LET_IN}{error}"),
-        error => error.to_string(),
-    })
+    told(client, depth, knowledge).await.map_err(Unobserved::from)
 }
 
 /// By the version that it tells. A member whose cluster is so young that its version is not decided yet does not serve all
@@ -218,7 +215,8 @@ async fn all_v3(
         v2_keys: troubles.unless_unsupported("its v2 keys cannot be counted", keys_of(v2_keys)),
         hash_kv: None,
         watch_streams: watch_streams.flatten(),
-        denied,
+        denied: denied.as_ref().map(|denied| denied.seen.clone()),
+        denied_hints: denied.map(|denied| denied.advice).unwrap_or_default(),
         auth_enabled: auth.and_then(|state| match state {
             AuthState::On => Some(true),
             AuthState::Off => Some(false),
@@ -337,7 +335,8 @@ async fn all_v2(
         hash_kv: None,
         watch_streams: None,
         auth_enabled: None,
-        denied,
+        denied: denied.as_ref().map(|denied| denied.seen.clone()),
+        denied_hints: denied.map(|denied| denied.advice).unwrap_or_default(),
         unhealthy: troubles.told(),
     })
 }
@@ -378,9 +377,9 @@ async fn auth_state(client: &Client, features: &Features) -> Result<AuthState, E
 }
 
 /// What was not let through, where that is what an answer says.
-fn denial<T>(answer: &Option<Result<T, EtcdError>>) -> Option<String> {
+fn denial<T>(answer: &Option<Result<T, EtcdError>>) -> Option<Advised> {
     match answer {
-        Some(Err(error @ EtcdError::Denied { .. })) => Some(error.to_string()),
+        Some(Err(error @ EtcdError::Denied { .. })) => Some(error.advised()),
         Some(Err(_) | Ok(_)) | None => None,
     }
 }
@@ -438,7 +437,7 @@ impl Troubles {
 
 /// What to do about it stands elsewhere.
 fn seen(error: &EtcdError) -> String {
-    Advised::of(&error.to_string()).seen
+    error.advised().seen
 }
 
 /// A status lists alarms among its complaints (3.4+): `memberID:10276657743932975437 alarm:NOSPACE `.

@@ -1,6 +1,7 @@
 //! What was seen of a cluster, and what could not be seen. Plain data: the planner's view of the world.
 
 mod data_dir;
+mod failure;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Deref, DerefMut};
@@ -9,6 +10,8 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize, Serializer};
 
 pub use data_dir::{DataDirFacts, RollbackPointFacts, SnapFile, UNKNOWN_FILE_SYSTEM, V2Entries, V2Left};
+pub(crate) use failure::Unobserved;
+pub use failure::{Failure, FailureKind};
 
 use crate::etcd::NO_TLS;
 pub use crate::etcd::{Alarm, HashKv, ListedMember};
@@ -36,6 +39,8 @@ pub const NOT_THERE: &str = "is not there, or is no file";
 
 /// Whether a member was asked and kept silent, by the reason why its answers are not known. Else we could not ask it, or it did not
 /// let us in: it may serve others well.
+#[doc(hidden)]
+#[deprecated(note = "use `MemberView::failure`")]
 #[must_use]
 pub fn kept_silent(why: &str) -> bool {
     !why.starts_with(NOT_ASKED) && !why.starts_with(NOT_LET_IN) && !why.contains(NO_TLS)
@@ -103,6 +108,17 @@ pub struct MemberView {
     pub host: Seen<HostFacts>,
     /// What etcd itself answers; `Unknown` when it does not run or does not answer.
     pub etcd: Seen<EtcdFacts>,
+    /// Why `etcd` is unknown, if it is. Not stored.
+    #[serde(skip)]
+    pub failure: Failure,
+}
+
+impl MemberView {
+    /// Records that etcd's answers are unknown.
+    pub(crate) fn set_unobserved(&mut self, unobserved: impl Into<Unobserved>) {
+        let Unobserved { why, failure } = unobserved.into();
+        (self.etcd, self.failure) = (Seen::Unknown { why }, failure);
+    }
 }
 
 /// The number of the device that a file system is on: places with the same one, on one host, share its space.
@@ -527,6 +543,9 @@ pub struct EtcdFacts {
     /// The first request that it did not let us make, with what to do. It answers others.
     #[serde(default)]
     pub denied: Option<String>,
+    /// What to do about `denied`. Not stored.
+    #[serde(skip)]
+    pub denied_hints: Vec<String>,
 }
 
 /// A member list. Every member tells one, and nearly always the same; every gate of a plan asks for one: copies share their

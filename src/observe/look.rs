@@ -16,13 +16,14 @@ use crate::observe::certificates;
 use crate::observe::etcd_answers::{self, Depth};
 use crate::observe::facts;
 use crate::observe::inventory::{
-    CertificateFacts, EtcdFacts, HostFacts, Inventory, MemberFacts, MemberView, NOT_ASKED, NOT_THERE, Seen,
+    CertificateFacts, EtcdFacts, Failure, FailureKind, HostFacts, Inventory, MemberFacts, MemberView, NOT_THERE, Seen,
+    Unobserved,
 };
 use crate::observe::member::{self, Declared, Kind, Setup};
 use crate::observe::probe::{self, Question};
 use crate::observe::seen_files::SeenFiles;
 use crate::spec::model::{Cluster, Connection, Member, Pem, Toggle};
-use crate::units::{MemberName, Version};
+use crate::units::{Advised, Hinted, MemberName, Version};
 
 /// How to look.
 #[derive(Clone)]
@@ -118,23 +119,24 @@ pub async fn look_at(
     host: &Result<Host, String>,
     options: &ObserveOptions<'_>,
 ) -> Look {
-    let unknown = |host_label: String, why: String| Look {
+    let unknown = |host_label: String, Unobserved { why, failure }| Look {
         view: MemberView {
             name: member.name.clone(),
             host_label,
             etcd: Seen::Unknown { why: format!("its host cannot be seen: {why}") },
             host: Seen::Unknown { why },
+            failure,
         },
         client: None,
         seen_files: SeenFiles::default(),
     };
     let host = match host {
         Ok(host) => host,
-        Err(why) => return unknown(declared_label(member), why.clone()),
+        Err(why) => return unknown(declared_label(member), Advised::of(why).into()),
     };
     let seen = match look_at_host(cluster, member, host, options).await {
         Ok(seen) => seen,
-        Err(why) => return unknown(host.label().to_owned(), why),
+        Err(error) => return unknown(host.label().to_owned(), error.into()),
     };
     tracing::debug!(member = %member.name, "the host was looked at");
     let (client, etcd) = match &seen.endpoint {
@@ -144,13 +146,18 @@ pub async fn look_at(
             tracing::debug!(member = %member.name, "etcd was asked");
             (Some(client), etcd)
         }
-        Err(why) => (None, Seen::Unknown { why: format!("{NOT_ASKED}{why}") }),
+        Err(unobserved) => (None, Err(unobserved.clone())),
+    };
+    let (etcd, failure) = match etcd {
+        Ok(facts) => (Seen::Known(facts), Failure::default()),
+        Err(Unobserved { why, failure }) => (Seen::Unknown { why }, failure),
     };
     let view = MemberView {
         name: member.name.clone(),
         host_label: host.label().to_owned(),
         host: Seen::Known(seen.facts),
         etcd,
+        failure,
     };
     Look { view, client, seen_files: seen.seen_files }
 }
@@ -160,7 +167,7 @@ struct SeenHost {
     setup: Setup,
     /// The version of what runs, where its file tells.
     version: Option<Version>,
-    endpoint: Result<Endpoint, String>,
+    endpoint: Result<Endpoint, Unobserved>,
     seen_files: SeenFiles,
 }
 
@@ -169,7 +176,7 @@ async fn look_at_host(
     member: &Member,
     host: &Host,
     options: &ObserveOptions<'_>,
-) -> Result<SeenHost, String> {
+) -> Result<SeenHost, Advised> {
     let runtime = cluster.runtime_of(&member.name);
     let declared = Declared { member, runtime: &runtime, knowledge: options.knowledge, settings: &cluster.settings };
     let question = Question::about(member, declared.runtime);
@@ -177,7 +184,7 @@ async fn look_at_host(
     let known = options.seen_files.arguments(&member.name, options.now);
     let run = async |question: &Question, looks: &[member::Look]| {
         let answer = probe::run(host, question, looks, &known, &options.nonce, options.probe_deadline).await;
-        answer.map_err(|error| error.to_string()).map(|mut answer| {
+        answer.map_err(|error| error.advised()).map(|mut answer| {
             options.seen_files.complete(&member.name, options.now, &mut answer);
             answer
         })
@@ -209,6 +216,7 @@ async fn look_at_host(
     }
     facts.client_certificate = client_certificate(cluster, &answer, options.now);
     let endpoint = wanted
+        .map_err(not_asked)
         .and_then(|(target, http, materials)| endpoint(&answer, host, member, (&target, &http), &materials, options))
         .map(|endpoint| Endpoint { login: access::login(&cluster.client), ..endpoint });
     let version = running_version(&answer, &setup);
@@ -264,20 +272,23 @@ fn endpoint(
     (target, http): (&Target, &[Target]),
     materials: &Materials,
     options: &ObserveOptions<'_>,
-) -> Result<Endpoint, String> {
+) -> Result<Endpoint, Unobserved> {
     let pem = |material: &Option<Material>| match material {
         None => Ok(None),
         Some(Material::Inline(text)) => Ok(Some(text.clone())),
         Some(Material::OnHost(path)) => match answer.file("secret", path) {
             Some(file) if !file.missing && !file.unreadable => match String::from_utf8(file.content.clone()) {
                 Ok(text) => Ok(Some(text)),
-                Err(_) => Err(format!("{path} is not a PEM file")),
+                Err(_) => Err(not_asked(format!("{path} is not a PEM file"))),
             },
-            Some(file) if file.missing => Err(format!("{path} {NOT_THERE}; it is needed to talk to etcd")),
-            _ => Err(format!(
+            Some(file) if file.missing => Err(Unobserved::not_asked(
+                FailureKind::FileMissing,
+                &format!("{path} {NOT_THERE}; it is needed to talk to etcd"),
+            )),
+            _ => Err(not_asked(format!(
                 "{path} cannot be read by the account that quorate uses on {}; it is needed to talk to etcd",
                 host.label()
-            )),
+            ))),
         },
     };
     let deadline = options.etcd_deadline;
@@ -298,18 +309,22 @@ fn endpoint(
             let (host, address) = (host.clone(), address.clone());
             Box::pin(async move { host.dial(&address, port, deadline).await.map_err(why_undialed) })
         });
-        Ok::<_, String>(HttpPort { label: format!("{} ({})", member.name, target.url), dial, tls })
+        Ok::<_, Unobserved>(HttpPort { label: format!("{} ({})", member.name, target.url), dial, tls })
     };
     let HttpPort { label, dial, tls } = port(target)?;
     let http = http.iter().map(port).collect::<Result<_, _>>()?;
     Ok(Endpoint { label, dial, tls, http, login: None, deadline })
 }
 
+fn not_asked(why: String) -> Unobserved {
+    Unobserved::not_asked(FailureKind::NotAsked, &why)
+}
+
 /// Where was dialed is told with the endpoint's label.
 fn why_undialed(error: HostError) -> std::io::Error {
     match error {
         HostError::Dial { reason, .. } => std::io::Error::other(reason),
-        other => std::io::Error::other(other),
+        other => std::io::Error::other(other.advised().pack()),
     }
 }
 
@@ -318,39 +333,35 @@ async fn look_at_etcd(
     seen: &SeenHost,
     member: &Member,
     options: &ObserveOptions<'_>,
-) -> Seen<EtcdFacts> {
+) -> Result<EtcdFacts, Unobserved> {
     // Whatever answers while the member's own process is known not to run is somebody else.
     if seen.facts.member.is_some() && seen.setup.pid.is_none() {
-        return Seen::Unknown { why: format!("{} does not run on its host", member.name) };
+        return Err(Unobserved::no_answer(format!("{} does not run on its host", member.name)));
     }
     let depth = Depth { health: Toggle::On, contents: Toggle::On };
     let mut facts = match etcd_answers::ask(client, seen.version.as_ref(), depth, options.knowledge).await {
         Ok(facts) => facts,
-        Err(why) => return Seen::Unknown { why: suspended(&seen.facts).unwrap_or(why) },
+        Err(unobserved) => return Err(suspended(&seen.facts).map_or(unobserved, Unobserved::from)),
     };
     let hidden = seen.facts.member.as_ref().map(|member| member.data_dir.v2_hidden.as_slice()).unwrap_or_default();
     if let Some(listed) = facts.v2_keys.filter(|_| !hidden.is_empty()) {
-        facts.v2_keys = match client.v2_count_hidden(hidden).await {
-            Ok(more) => Some(listed + more),
-            Err(error) => return Seen::Unknown { why: error.to_string() },
-        };
+        facts.v2_keys = Some(listed + client.v2_count_hidden(hidden).await?);
     }
     let listed = facts.members.iter().find(|listed| listed.id == facts.member_id);
     let name = listed.map_or("", |listed| listed.name.as_str());
     // Where nothing on the host is known to be the member, only one that calls itself so is taken for it.
     if seen.facts.member.is_none() && name != member.name.as_str() {
-        return Seen::Unknown { why: format!("{} answers, but it is a member named {name:?}", client.label()) };
+        return Err(Unobserved::no_answer(format!("{} answers, but it is a member named {name:?}", client.label())));
     }
-    Seen::Known(facts)
+    Ok(facts)
 }
 
 /// Why a process that is there keeps silent, where the kernel knows.
-fn suspended(host: &HostFacts) -> Option<String> {
+fn suspended(host: &HostFacts) -> Option<Advised> {
     let process = host.processes.iter().find(|process| process.is_declared_member && process.suspended)?;
-    Some(format!(
-        "its process is suspended: a signal has stopped it, and it does nothing until another one lets it go on\n  do: find out \
-         who suspended it; then, on its host: kill -CONT {}",
-        process.pid
+    Some(Advised::new(
+        "its process is suspended: a signal has stopped it, and it does nothing until another one lets it go on",
+        format!("find out who suspended it; then, on its host: kill -CONT {}", process.pid),
     ))
 }
 

@@ -9,6 +9,7 @@ use crate::observe::records::{self, RecordError};
 use crate::observe::runtimes::{ProbeTarget, observer};
 use crate::observe::text;
 use crate::spec::model::{Member, Runtime};
+use crate::units::Hinted;
 
 /// One script, so that an observation costs one round trip.
 pub const SCRIPT: &str = concat!(
@@ -28,6 +29,18 @@ pub enum ProbeError {
     Host(#[from] HostError),
     #[error("{host}: {problem}{told}")]
     Answer { host: String, problem: RecordError, told: String },
+}
+
+impl Hinted for ProbeError {
+    fn hints(&self) -> Vec<String> {
+        match self {
+            Self::Host(error) => error.hints(),
+            Self::Answer { problem: RecordError::NoBegin { .. }, .. } => {
+                vec!["see that a POSIX sh is there and that the login shell runs commands".to_owned()]
+            }
+            Self::Answer { .. } => Vec::new(),
+        }
+    }
 }
 
 /// What a probe is asked, besides particular paths.

@@ -38,9 +38,7 @@ impl Record {
 pub enum RecordError {
     #[error("the probe's answer is {seen} long; at most {MOST_ANSWER} are read")]
     TooLong { seen: Bytes },
-    #[error(
-        "the probe did not answer: {seen}\n  do: see that a POSIX sh is there and that the login shell runs commands"
-    )]
+    #[error("the probe did not answer: {seen}")]
     NoBegin { seen: String },
     #[error("the probe's answer is cut short after {records} records")]
     NoEnd { records: usize },

@@ -65,14 +65,14 @@ async fn search(
         let told = ask(host, data_dir, search, (nonce, deadline)).await?;
         let mut further = hidden_paths(&told.hidden);
         further.retain(|path| !data_dir.v2_hidden.contains(path));
+        data_dir.v2_hidden.extend(further.iter().cloned());
         match &mut etcd.v2_keys {
             None => data_dir.v2_left = Some(told.left),
             Some(keys) => match client.v2_count_hidden(&further).await {
                 Ok(more) => *keys += more,
-                Err(error) => view.etcd = Seen::Unknown { why: error.to_string() },
+                Err(error) => view.set_unobserved(error),
             },
         }
-        data_dir.v2_hidden.extend(further);
         Some(())
     });
     join_all(each).await;

@@ -225,7 +225,8 @@ fn with_a_reason(mut findings: Findings, survey: &Survey<'_>) -> Vec<Refusal> {
                 seen,
                 must: "at least one member answers: what the cluster is can only be learned from it".to_owned(),
                 fix: "start the members (their data is there), then plan again".to_owned(),
-            },
+            }
+            .with_hints(&survey.failure_hints()),
             None,
         );
     }

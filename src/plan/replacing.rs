@@ -7,7 +7,7 @@ use crate::plan::model::{Action, Plan, REPLACEMENT_FORMAT, Refusal, Replacement,
 use crate::plan::rollback::has_process;
 use crate::plan::rules::PlanRule;
 use crate::plan::survey::{Standing, Survey, Surveyed};
-use crate::units::{Advised, MemberName};
+use crate::units::MemberName;
 
 /// What the notes on the hosts say, together.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -73,7 +73,7 @@ pub fn why_touched(survey: &Survey<'_>, note: &Replacement) -> Option<String> {
     note.members.iter().find_map(|(name, planned)| {
         let member = survey.member(name)?;
         if let Standing::HostUnknown { why } = member.standing {
-            return Some(format!("{name} cannot be looked at: {}", Advised::of(why).seen));
+            return Some(format!("{name} cannot be looked at: {why}"));
         }
         let data = member.facts().map(|facts| &facts.data_dir);
         if !planned.was_empty && !data.is_some_and(|data| data.has_member) {

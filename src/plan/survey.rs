@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::observe::inventory::{
-    EtcdFacts, EtcdProcess, HostFacts, Inventory, ListedMember, ListedMembers, MemberFacts, MemberView, Seen,
-    kept_silent,
+    EtcdFacts, EtcdProcess, FailureKind, HostFacts, Inventory, ListedMember, ListedMembers, MemberFacts, MemberView,
+    Seen,
 };
 use crate::units::{ClusterId, MemberId, MemberName, Minor, Sha256};
 
@@ -31,6 +31,7 @@ pub enum Standing<'a> {
     Silent {
         facts: &'a MemberFacts,
         why: &'a str,
+        kind: &'a FailureKind,
     },
     Serving {
         facts: &'a MemberFacts,
@@ -212,12 +213,18 @@ impl<'a> Survey<'a> {
         (!serving.is_empty()).then(|| serving.contains(&true))
     }
 
+    /// The hints for all members that could not be observed, without repeats.
+    pub fn failure_hints(&self) -> Vec<String> {
+        let hints = self.members.iter().flat_map(|member| member.view.failure.hints.iter().cloned());
+        hints.collect::<std::collections::BTreeSet<_>>().into_iter().collect()
+    }
+
     /// Voters that nobody could ask: those that are not declared, those whose host cannot be seen, and those that did not let us
     /// in.
     pub fn voters_out_of_sight(&self) -> usize {
         let seen = self.members.iter().filter(|member| match member.standing {
             Standing::HostUnknown { .. } => false,
-            Standing::Silent { why, .. } => kept_silent(why),
+            Standing::Silent { kind, .. } => kind.is_unresponsive(),
             _ => true,
         });
         let learners = self.serving_together().filter(|(_, etcd)| etcd.is_learner).count();
@@ -285,6 +292,15 @@ struct Claim {
 }
 
 impl<'a> Surveyed<'a> {
+    /// The error and its hints, if the member denied a request.
+    pub fn denial(&self) -> Option<(&'a str, &'a [String])> {
+        match self.standing {
+            Standing::Silent { kind: FailureKind::Denied { error }, .. } => Some((error, &self.view.failure.hints)),
+            Standing::Serving { etcd, .. } => Some((etcd.denied.as_ref()?, &etcd.denied_hints)),
+            _ => None,
+        }
+    }
+
     /// systemd is starting it, and it has written nothing. One that ends at each start is tried again and again: whether a look finds
     /// a process of it is chance.
     pub fn is_starting_without_data(&self) -> bool {
@@ -372,7 +388,7 @@ fn standing(view: &MemberView) -> Standing<'_> {
     let running = host.processes.iter().find(|process| process.is_declared_member);
     match &view.etcd {
         Seen::Known(etcd) => Standing::Serving { facts, etcd, running },
-        Seen::Unknown { why } if running.is_some() => Standing::Silent { facts, why },
+        Seen::Unknown { why } if running.is_some() => Standing::Silent { facts, why, kind: &view.failure.kind },
         Seen::Unknown { .. } if facts.data_dir.has_member => Standing::Stopped { facts },
         Seen::Unknown { .. } => Standing::NeverStarted { facts },
     }

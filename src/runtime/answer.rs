@@ -159,6 +159,7 @@ pub(super) fn clean(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::units::Hinted;
 
     fn read(text: &str) -> Result<Answer, RuntimeError> {
         Answer::read("m1", "stop", "abc123", text.as_bytes(), b"sh: oops\n")
@@ -183,7 +184,7 @@ mod tests {
     fn a_refusal_names_the_host_what_was_seen_and_what_to_do() {
         let error = read("\nabc123 refused busy\nabc123 seen pid 7 \u{1b}[31m\n\nabc123 end refused\n").unwrap_err();
         assert_eq!(
-            error.to_string(),
+            error.advised().pack(),
             "m1: stop: in use: pid 7 \\u{1b}[31m\n  do: find out who started it (a watchdog such as monit, puppet, cron, somebody), pause that, and run this again"
         );
     }

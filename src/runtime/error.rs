@@ -3,13 +3,14 @@
 use std::fmt;
 
 use crate::host::HostError;
+use crate::units::Hinted;
 
 #[derive(Debug, thiserror::Error)]
 pub enum RuntimeError {
     #[error(transparent)]
     Host(#[from] HostError),
     /// The host was asked, and what it has does not allow the operation. Nothing was changed, or what was begun was undone.
-    #[error("{host}: {operation}: {refusal}: {seen}\n  do: {}", .refusal.fix())]
+    #[error("{host}: {operation}: {refusal}: {seen}")]
     Refused { host: String, operation: &'static str, refusal: Refusal, seen: String },
     /// The script did not give a whole answer; what it did is not known.
     #[error("{host}: {operation}: no whole answer came back ({reason}); it said: {stderr}")]
@@ -17,8 +18,20 @@ pub enum RuntimeError {
     /// A value that must not get into a script, a path or a unit file.
     #[error("{what} {value:?} {rule}")]
     Value { what: &'static str, value: String, rule: &'static str },
-    #[error("template {name}: {reason}\n  do: correct the template, or remove it to use the built-in one")]
+    #[error("template {name}: {reason}")]
     Template { name: String, reason: String },
+}
+
+impl Hinted for RuntimeError {
+    fn hints(&self) -> Vec<String> {
+        let hint: &str = match self {
+            Self::Host(error) => return error.hints(),
+            Self::Refused { refusal, .. } => refusal.fix(),
+            Self::Template { .. } => "correct the template, or remove it to use the built-in one",
+            _ => return Vec::new(),
+        };
+        vec![hint.to_owned()]
+    }
 }
 
 /// Why a host's state does not allow an operation.

@@ -16,7 +16,7 @@ use crate::session::plan::Live;
 use crate::session::records::needed_runs_of;
 use crate::session::{Session, SessionError};
 use crate::spec::model::Toggle;
-use crate::units::{Bytes, MemberName, Version};
+use crate::units::{Bytes, Hinted, MemberName, Version};
 
 /// Where something was left.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -80,7 +80,7 @@ impl Session {
                     let host = host.label().to_owned();
                     seen.insert((host.clone(), left.path.clone())).then(|| (name.clone(), host, left))
                 })),
-                Err(error) => unseen.push(format!("{name}: {error}")),
+                Err(error) => unseen.push(format!("{name}: {error}", error = error.with_inline_hints())),
             }
         }
         let mut found = self.on_controller()?;
@@ -198,7 +198,7 @@ impl Session {
                         .for_each(|found| cleaned.took(found));
                     cleaned.left.extend(removed.kept.into_iter().map(|why| format!("{name}: {why}")));
                 }
-                Err(error) => cleaned.left.push(format!("{name}: {error}")),
+                Err(error) => cleaned.left.push(format!("{name}: {error}", error = error.with_inline_hints())),
             }
         }
         Ok(cleaned)

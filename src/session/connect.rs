@@ -7,7 +7,7 @@ use futures_util::future::try_join_all;
 
 use crate::host::Host;
 use crate::spec::model::{Cluster, Connection};
-use crate::units::MemberName;
+use crate::units::{Hinted, MemberName};
 
 /// A connection for each member, or why there is none: that is a fact, not an error.
 pub type Hosts = BTreeMap<MemberName, Result<Host, String>>;
@@ -27,7 +27,7 @@ pub async fn connect_each<T, E>(
     }
     let each = different.iter().map(async |connection| match Host::connect(connection, socket_dir).await {
         Ok(host) => then(connection, &host).await.map(|done| (Ok(host), Some(done))),
-        Err(error) => Ok((Err(error.to_string()), None)),
+        Err(error) => Ok((Err(error.advised().pack()), None)),
     });
     let (opened, done): (Vec<_>, Vec<_>) = try_join_all(each).await?.into_iter().unzip();
     let host_of = |connection: &Connection| {

@@ -17,7 +17,7 @@ use crate::session::releases::pin;
 use crate::session::{Session, SessionError, run_under_way};
 use crate::spec::model::{Connection, Toggle};
 use crate::state::{Holder, StoredRun};
-use crate::units::{Advised, Span};
+use crate::units::{Hinted, Span};
 
 /// An election, and the last moments of a member that ends, are over by then.
 const PASSING: Duration = Duration::from_secs(2);
@@ -92,9 +92,7 @@ impl Session {
 
     fn blind(&self, inventory: &Inventory) -> SessionError {
         // What to do about each is said once, for all.
-        let seen = |why: &str| Advised::of(why).seen;
-        let why =
-            inventory.members.iter().filter_map(|view| Some(format!("{}: {}", view.name, seen(view.host.why()?))));
+        let why = inventory.members.iter().filter_map(|view| Some(format!("{}: {}", view.name, view.host.why()?)));
         SessionError::NothingSeen { cluster: self.cluster.name.clone(), why: why.collect() }
     }
 
@@ -109,11 +107,12 @@ impl Session {
     }
 
     fn remembered(&self) -> Memory {
-        let newest_backup = backup::list(&self.cluster.backup.dir).map_err(|error| error.to_string()).map(|listing| {
-            let own = listing.complete.into_iter().filter(|kept| kept.manifest.cluster == self.cluster.name);
-            let newest = own.max_by(|one, other| one.manifest.taken_at.cmp(&other.manifest.taken_at));
-            newest.map(|kept| NewestBackup { id: kept.manifest.id, taken_at: kept.manifest.taken_at })
-        });
+        let newest_backup =
+            backup::list(&self.cluster.backup.dir).map_err(|error| error.advised().pack()).map(|listing| {
+                let own = listing.complete.into_iter().filter(|kept| kept.manifest.cluster == self.cluster.name);
+                let newest = own.max_by(|one, other| one.manifest.taken_at.cmp(&other.manifest.taken_at));
+                newest.map(|kept| NewestBackup { id: kept.manifest.id, taken_at: kept.manifest.taken_at })
+            });
         let last_run = self.last_changing_run().map_err(|error| error.told().seen);
         Memory { last_run, newest_backup, as_left: self.as_left() }
     }

@@ -11,7 +11,7 @@ use crate::plan::model::Refusal;
 use crate::runtime::RuntimeError;
 use crate::spec::Diagnostics;
 use crate::state::StateError;
-use crate::units::{Advised, ClusterName, MemberName};
+use crate::units::{Advised, ClusterName, Hinted, MemberName};
 
 #[derive(Debug, thiserror::Error)]
 pub enum SessionError {
@@ -75,14 +75,25 @@ pub struct Told {
     pub todo: Vec<String>,
 }
 
+impl Hinted for SessionError {
+    fn hints(&self) -> Vec<String> {
+        match self {
+            Self::State(error) => error.hints(),
+            Self::Template(error) => error.hints(),
+            Self::Execute(error) => error.hints(),
+            Self::Import(error) => error.hints(),
+            Self::Backup(error) | Self::NotRestorable(error) => error.hints(),
+            Self::BackupFailed { todo, .. } => todo.clone(),
+            _ => Vec::new(),
+        }
+    }
+}
+
 impl SessionError {
     /// The advice that the error came with; else what holds for errors of its kind.
     #[must_use]
     pub fn told(&self) -> Told {
-        let Advised { seen, advice: mut todo } = Advised::of(&self.to_string());
-        if let Self::BackupFailed { todo: of_run, .. } = self {
-            todo.extend(of_run.iter().cloned());
-        }
+        let Advised { seen, advice: mut todo } = self.advised();
         if todo.is_empty() {
             todo.push(self.advice().to_owned());
         }

@@ -8,6 +8,7 @@ use crate::session::run::controller;
 use crate::session::{Session, SessionError};
 use crate::spec::model::Connection;
 use crate::state::{Holder, State};
+use crate::units::Hinted;
 
 /// What is held on hosts, and on which hosts it could not be.
 #[derive(Debug, Default)]
@@ -67,7 +68,7 @@ impl Session {
                 // Two names of one host: the lock there is ours already.
                 Err(LockError::Taken { record, .. }) if record == wanted.record => Ok(None),
                 Err(error @ LockError::Taken { .. }) => Err(taken(error)),
-                Err(error) => Ok(Some(Err(error.to_string()))),
+                Err(error) => Ok(Some(Err(error.advised().pack()))),
             }
         };
         let each = async |connection: &Connection, host: &Host| {
@@ -109,7 +110,7 @@ pub fn run_under_way(state: &State) -> Result<Option<String>, SessionError> {
 
 fn taken(error: LockError) -> SessionError {
     let LockError::Taken { host, path, record } = error else {
-        return SessionError::HostsNotLocked { missing: vec![error.to_string()] };
+        return SessionError::HostsNotLocked { missing: vec![error.advised().pack()] };
     };
     // It is what a host says: it is shown as a record, or not at all.
     let holder =

@@ -89,10 +89,8 @@ impl Session {
     }
 }
 
-/// What was seen, without the advice: a refusal has its own place for that.
 fn one_line(error: &str) -> String {
-    let seen = error.split("\n  do: ").next().unwrap_or(error);
-    seen.lines().map(str::trim).collect::<Vec<_>>().join("; ")
+    error.lines().map(str::trim).collect::<Vec<_>>().join("; ")
 }
 
 pub fn pin(release: &Release) -> ReleasePin {

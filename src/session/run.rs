@@ -16,7 +16,7 @@ use crate::plan::model::{Action, Plan, StepId};
 use crate::session::plan::Live;
 use crate::session::{Events, Session, SessionError, records};
 use crate::state::Run;
-use crate::units::MemberName;
+use crate::units::{Advised, MemberName};
 
 /// A run that has ended.
 pub struct Ran {
@@ -137,8 +137,10 @@ impl Session {
 
 fn client(live: &Live, name: &MemberName) -> Result<Client, SessionError> {
     live.observation.clients.get(name).cloned().ok_or_else(|| {
-        let why = live.observation.inventory.member(name).and_then(|view| view.etcd.why()).unwrap_or("not looked at");
-        SessionError::NoClient { member: name.clone(), why: why.to_owned() }
+        let view = live.observation.inventory.member(name);
+        let seen = view.and_then(|view| view.etcd.why()).unwrap_or("not looked at").to_owned();
+        let advice = view.map(|view| view.failure.hints.clone()).unwrap_or_default();
+        SessionError::NoClient { member: name.clone(), why: Advised { seen, advice }.pack() }
     })
 }
 

@@ -133,6 +133,7 @@ fn etcd(world: &World, no: MemberNo, members: &ListedMembers) -> EtcdFacts {
         watch_streams: None,
         auth_enabled: Some(false),
         denied: None,
+        denied_hints: Vec::new(),
     };
     refresh(world, no, &mut facts);
     facts
@@ -221,7 +222,13 @@ impl Renderer {
             } else {
                 Seen::Unknown { why: "no route to host".to_owned() }
             };
-            MemberView { name: member.name.clone(), host_label: format!("host of {}", member.name), host, etcd }
+            MemberView {
+                name: member.name.clone(),
+                host_label: format!("host of {}", member.name),
+                failure: crate::observe::inventory::Failure::default(),
+                host,
+                etcd,
+            }
         };
         Inventory {
             places_here: Vec::new(),

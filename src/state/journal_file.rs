@@ -164,6 +164,7 @@ pub fn read_journal(path: &Path) -> Result<ReadBack, StateError> {
 mod tests {
     use super::*;
     use crate::journal::Ending;
+    use crate::units::Hinted;
 
     fn written(entries: u64) -> (tempfile::TempDir, PathBuf) {
         let dir = tempfile::tempdir().unwrap();
@@ -218,7 +219,7 @@ mod tests {
         let (_dir, path) = written(0);
         let full = OpenOptions::new().append(true).open("/dev/full").unwrap();
         let mut journal = JournalFile { path: path.clone(), file: full, seq: 1, length: 10 };
-        let error = journal.append(Entry::StopRequested { signal: "SIGINT".to_owned() }).unwrap_err().to_string();
+        let error = journal.append(Entry::StopRequested { signal: "SIGINT".to_owned() }).unwrap_err().advised().pack();
         assert!(error.contains("cannot be written") && error.contains("No space left"), "{error}");
         assert!(error.contains("do: "), "{error}");
         assert_eq!((journal.seq, journal.length), (1, 10));

@@ -158,6 +158,7 @@ mod tests {
     use std::os::unix::fs::PermissionsExt as _;
 
     use super::*;
+    use crate::units::Hinted;
 
     fn state() -> (tempfile::TempDir, State) {
         let dir = tempfile::tempdir().unwrap();
@@ -187,7 +188,7 @@ mod tests {
         assert_eq!(lock.left_by, None);
         let error = state.lock(holder("bob")).unwrap_err();
         assert!(matches!(&error, StateError::Locked { holder: Some(held), .. } if held.who == "alice"), "{error:?}");
-        let text = error.to_string();
+        let text = error.advised().pack();
         for word in ["alice on ops1", "quorate apply", "since 20", "run r1", "do: "] {
             assert!(text.contains(word), "{word:?} is not in {text}");
         }
@@ -214,7 +215,7 @@ mod tests {
         std::fs::write(state.dir().join(NAME), away.line()).unwrap();
         let error = state.lock(holder("bob")).unwrap_err();
         assert!(matches!(error, StateError::LockedElsewhere { .. }), "{error:?}");
-        assert!(error.to_string().contains("quorate unlock"), "{error}");
+        assert!(error.advised().pack().contains("quorate unlock"), "{error}");
         assert!(!state.clear_lock(&holder("carol")).unwrap(), "only the record that was shown");
         assert!(state.clear_lock(&away).unwrap());
         state.lock(holder("bob")).unwrap();

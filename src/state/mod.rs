@@ -24,34 +24,51 @@ pub use runs::{RunHead, StoredRun, ids_in};
 
 use crate::atomic_file::{self, Kind};
 use crate::plan::model::Plan;
-use crate::units::ClusterName;
+use crate::units::{ClusterName, Hinted};
 
 /// How ids and names of folders say a second.
 const ID_SECOND: &[BorrowedFormatItem<'_>] = format_description!("[year][month][day]T[hour][minute][second]Z");
 
 #[derive(Debug, thiserror::Error)]
 pub enum StateError {
-    #[error("{path}: {action}: {reason}\n  do: {fix}")]
+    #[error("{path}: {action}: {reason}")]
     Io { path: PathBuf, action: &'static str, reason: io::Error, fix: &'static str },
-    #[error(
-        "{path}:{line}: {reason}\n  do: leave the file as it is for whoever looks into it; what is to be done next shows `quorate plan`"
-    )]
+    #[error("{path}:{line}: {reason}")]
     Journal { path: PathBuf, line: u64, reason: String },
-    #[error("{}: there is no run {id:?}\n  do: see which there are: `quorate runs`", dir.display())]
+    #[error("{}: there is no run {id:?}", dir.display())]
     NoRun { id: String, dir: PathBuf },
     #[error(
-        "{}: the state is in use: {}\n  do: wait until that has ended, or end it there (Ctrl-C brings it to a safe end); \
-         the lock goes with its holder, also after kill -9",
+        "{}: the state is in use: {}",
         path.display(),
         holder.as_ref().map_or_else(|| "by whom is not known yet".to_owned(), ToString::to_string)
     )]
     Locked { path: PathBuf, holder: Option<Box<Holder>> },
     #[error(
-        "{}: the state was in use on another machine, and nobody there has given it back: {holder}\n  do: whether that still \
-         goes on cannot be seen from here: look there; if it does not, take its record away: `quorate unlock`",
+        "{}: the state was in use on another machine, and nobody there has given it back: {holder}",
         path.display()
     )]
     LockedElsewhere { path: PathBuf, holder: Box<Holder> },
+}
+
+impl Hinted for StateError {
+    fn hints(&self) -> Vec<String> {
+        let hint: &str = match self {
+            Self::Io { fix, .. } => fix,
+            Self::Journal { .. } => {
+                "leave the file as it is for whoever looks into it; what is to be done next shows `quorate plan`"
+            }
+            Self::NoRun { .. } => "see which there are: `quorate runs`",
+            Self::Locked { .. } => {
+                "wait until that has ended, or end it there (Ctrl-C brings it to a safe end); \
+         the lock goes with its holder, also after kill -9"
+            }
+            Self::LockedElsewhere { .. } => {
+                "whether that still \
+         goes on cannot be seen from here: look there; if it does not, take its record away: `quorate unlock`"
+            }
+        };
+        vec![hint.to_owned()]
+    }
 }
 
 impl StateError {

@@ -19,7 +19,8 @@ mod sizes;
 mod timestamp;
 mod version;
 
-pub use advice::Advised;
+pub(crate) use advice::one_line;
+pub use advice::{Advised, Hinted};
 pub use go_duration::GoDuration;
 pub use ids::{ClusterId, MemberId, RaftIndex, RaftTerm, Revision, Sha256};
 pub use names::{ClusterName, MemberName, NameError};

@@ -56,7 +56,8 @@ fn colored(report: &str, rule: Option<&str>, color: Color) -> String {
     let mut out = String::with_capacity(report.len());
     for (number, line) in report.lines().enumerate() {
         // What other errors call it.
-        let line = line.strip_prefix("  help: ").map_or_else(|| line.to_owned(), |help| format!("    do: {help}"));
+        let help = line.strip_prefix("  help: ");
+        let line = help.map_or_else(|| line.to_owned(), |help| format!("    do: {help}"));
         let start = line.trim_start();
         let tone = match start.chars().next() {
             _ if number == 0 && rule.is_some() => Tone::Strong,
@@ -64,7 +65,7 @@ fn colored(report: &str, rule: Option<&str>, color: Color) -> String {
             Some('⚠') => Tone::Warn,
             Some('☞') => Tone::Name,
             Some('╭' | '╰') => Tone::Faint,
-            _ if start.starts_with("do:") => Tone::Name,
+            _ if help.is_some() => Tone::Name,
             _ => Tone::Plain,
         };
         out.push_str(&paint(color, tone, &line));

@@ -65,7 +65,6 @@ pub fn report_json(run: &str, path: &Path, bytes: usize) -> Value {
 #[must_use]
 pub fn report_failed_text(why: &str, style: Style) -> String {
     let mut page = Page::new(style);
-    let why = why.split("\n  do: ").next().unwrap_or_default();
     let text = format!("Warning: the report of the run is not written: {why}. Later: quorate report");
     page.text(0, Tone::Warn, &text);
     page.finish()

@@ -24,7 +24,7 @@ pub use crate::drift::change;
 use crate::drift::latest::LONGEST_LOOK;
 pub use crate::drift::latest::{Counts, Last};
 use crate::spec::model::DriftPolicy;
-use crate::units::{ClusterName, Span};
+use crate::units::{ClusterName, Hinted, Span};
 use change::Told;
 use send::Sender;
 
@@ -57,10 +57,17 @@ impl Shown {
 
 #[derive(Debug, thiserror::Error)]
 pub enum WatchError {
-    #[error(
-        "{address}: cannot be listened on: {reason}\n  do: name an address of this machine and a port that is free"
-    )]
+    #[error("{address}: cannot be listened on: {reason}")]
     Listen { address: SocketAddr, reason: std::io::Error },
+}
+
+impl Hinted for WatchError {
+    fn hints(&self) -> Vec<String> {
+        let hint: &str = match self {
+            Self::Listen { .. } => "name an address of this machine and a port that is free",
+        };
+        vec![hint.to_owned()]
+    }
 }
 
 /// When to look, and where to show it.

@@ -14,6 +14,7 @@ use super::{Api, Scene, write};
 use crate::etcd::testing::{dialer, release};
 use crate::etcd::{Client, Dialer, Endpoint, EtcdError};
 use crate::host::ByteStream;
+use crate::units::Hinted;
 
 #[tokio::test]
 #[ignore = "needs etcd"]
@@ -47,7 +48,7 @@ async fn what_cannot_be_is_refused_and_leaves_nothing() {
     scene.release_dir = fake;
     let error = scene.take("b1", |_| {}).await.unwrap_err();
     assert!(matches!(&error, BackupError::CannotRun { .. }), "{error}");
-    assert!(error.to_string().contains("verify = \"hash\""), "{error}");
+    assert!(error.advised().pack().contains("verify = \"hash\""), "{error}");
     scene.release_dir = live;
     let error = scene.take("b1", |_| {}).await.unwrap_err();
     assert!(matches!(&error, BackupError::WrongRelease { .. }), "{error}");

@@ -15,6 +15,7 @@ use tokio::net::TcpStream;
 use crate::etcd::grpc::pb;
 use crate::etcd::testing::{dialer, serve};
 use crate::etcd::{AuthState, Client, Denial, Endpoint, EtcdError, Login};
+use crate::units::Hinted;
 
 const PASSWORD: &str = "correct horse battery";
 
@@ -284,7 +285,7 @@ async fn the_v2_api_gets_the_password_once_it_has_asked_for_it() {
     for (client, words) in [(with("other"), "denied to user \"root\""), (client(port, None), "a client without a user")]
     {
         for error in [client.v2_count().await.unwrap_err(), client.v2_barrier().await.unwrap_err()] {
-            let text = error.to_string();
+            let text = error.advised().pack();
             assert!(matches!(&error, EtcdError::Denied { .. }) && text.contains(words), "{text}");
         }
     }

@@ -11,6 +11,7 @@ use tokio_rustls::TlsAcceptor;
 
 use crate::etcd::testing::{client, serve};
 use crate::etcd::{Client, EtcdError, TlsAccess};
+use crate::units::Hinted;
 
 macro_rules! pem {
     ($name:literal) => {
@@ -75,7 +76,7 @@ fn to(port: u16, access: TlsAccess) -> Client {
 async fn fault(client: &Client) -> String {
     match client.version().await {
         Err(error @ EtcdError::Tls { .. }) => {
-            let text = error.to_string();
+            let text = error.advised().pack();
             assert!(text.contains("m1 (test)") && text.contains("\n  do: "), "{text}");
             text
         }

@@ -19,7 +19,7 @@ use crate::knowledge::{ClientApi, Knowledge};
 use crate::observe::served_as;
 use crate::plan::model::{Action, Plan, StepId};
 use crate::spec::model::{Availability, Probe};
-use crate::units::MemberName;
+use crate::units::{Hinted, MemberName};
 
 /// The key that is read, and written where the spec says so. It need not be there.
 pub const KEY: &str = "quorate-availability";
@@ -303,7 +303,7 @@ impl One {
                     denials += 1;
                     if denials >= MOST_DENIALS {
                         self.shared.denied.send_if_modified(|denied| {
-                            denied.is_none().then(|| *denied = Some(error.to_string())).is_some()
+                            denied.is_none().then(|| *denied = Some(error.with_inline_hints())).is_some()
                         });
                     }
                 }

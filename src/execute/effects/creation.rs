@@ -8,10 +8,10 @@ use crate::execute::ExecuteError;
 use crate::execute::looks::Looks;
 use crate::execute::member;
 use crate::execute::world::MemberWorld;
-use crate::journal::{Detail, EffectResult};
+use crate::journal::{Detail, EffectResult, FailureCause};
 use crate::plan::model::{Action, CreateAction, Step};
 use crate::runtime::{Room, StartOutcome, StopOutcome, Templates, create, start, stop};
-use crate::units::MemberName;
+use crate::units::{MemberName, one_line};
 
 use super::{NONE_CAME_UP, Performer, done};
 
@@ -51,10 +51,12 @@ impl Performer<'_> {
                 deaths.push((name, death));
             }
         }
-        let none = if deaths.len() == members.len() { NONE_CAME_UP } else { "" };
+        let cause = (deaths.len() == members.len()).then_some(FailureCause::AllMembersExited);
+        let none = if cause.is_some() { NONE_CAME_UP } else { "" };
         match deaths.into_iter().next() {
             Some((name, death)) => {
-                Ok(EffectResult::failed(&format!("{none}{}", member::obituary(name, &death)), death.log))
+                let reason = one_line(&format!("{none}{}", member::obituary(name, &death)));
+                Ok(EffectResult::Failed { reason, log: death.log, todo: Vec::new(), cause })
             }
             None => Ok(done(Detail::Nothing)),
         }

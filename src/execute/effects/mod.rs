@@ -33,7 +33,7 @@ use crate::runtime::{
     FLUSH_DEADLINE, PreflightOutcome, PreparedSwap, RollbackPoint, discard_swap, flush_rollback_point,
     seal_rollback_point,
 };
-use crate::units::{Advised, Bytes, MemberName, Version};
+use crate::units::{Bytes, Hinted, MemberName, Version, one_line};
 
 /// How the failure begins where all members ended as they were started: none of them has served.
 pub const NONE_CAME_UP: &str = "no member came up: ";
@@ -95,10 +95,16 @@ impl<'a> Performer<'a> {
             self.flushing.push(tokio::spawn(async move {
                 let _one_at_a_time = busy_disk.lock().await;
                 if let Err(error) = flush_rollback_point(&host, &point).await {
-                    return Some(format!("the rollback point of {name} is not known to be on the disk yet: {error}"));
+                    return Some(format!(
+                        "the rollback point of {name} is not known to be on the disk yet: {error}",
+                        error = error.with_inline_hints()
+                    ));
                 }
                 let error = seal_rollback_point(&host, &point).await.err()?;
-                Some(format!("the rollback point of {name} has no digest by which a damage would be found: {error}"))
+                Some(format!(
+                    "the rollback point of {name} has no digest by which a damage would be found: {error}",
+                    error = error.with_inline_hints()
+                ))
             }));
         }
     }
@@ -128,7 +134,8 @@ impl<'a> Performer<'a> {
             if let Err(error) = discard_swap(&member.host, &member.site.binary).await {
                 self.notice(format!(
                     "a new binary that was laid beside {} could not be removed: {error}",
-                    member.site.binary
+                    member.site.binary,
+                    error = error.with_inline_hints()
                 ));
             }
         }
@@ -179,13 +186,11 @@ impl<'a> Performer<'a> {
                 _ => Err(ExecuteError::WrongStep { step: step.id }),
             },
         };
-        result.unwrap_or_else(|error| EffectResult::failed(&error.to_string(), error.log()))
+        result.unwrap_or_else(|error| EffectResult::from_error(&error, error.log()))
     }
 
     pub(super) fn notice(&self, text: String) {
-        let Advised { seen, advice } = Advised::of(&text);
-        let todo = if advice.is_empty() { String::new() } else { format!(" (do: {})", advice.join("; ")) };
-        (self.events)(Event::Notice { text: format!("{seen}{todo}") });
+        (self.events)(Event::Notice { text: one_line(&text) });
     }
 
     /// Tells how far a copy on a member's host is.

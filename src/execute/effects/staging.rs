@@ -162,7 +162,12 @@ impl Performer<'_> {
         if complaints.is_empty() {
             return Ok(done(Detail::Preflight { accepted }));
         }
-        Ok(EffectResult::Failed { reason: complaints.join("; "), log: Vec::new(), todo: todo.into_iter().collect() })
+        Ok(EffectResult::Failed {
+            reason: complaints.join("; "),
+            log: Vec::new(),
+            todo: todo.into_iter().collect(),
+            cause: None,
+        })
     }
 
     async fn preflight_on(

@@ -53,6 +53,7 @@ fn facts(id: u64) -> EtcdFacts {
         watch_streams: None,
         auth_enabled: None,
         denied: None,
+        denied_hints: Vec::new(),
     }
 }
 

@@ -150,7 +150,7 @@ tell_process() {
     if [ -r "/proc/$pid/environ" ]; then
         environ='read'
         if seen "$with_options" "/proc/$pid/environ"; then
-            environ='read with options'
+            environ='read-options'
             head -c "$most" "/proc/$pid/environ" 2>/dev/null | grep -az '^ETCD_' | grep -azviE '^[^=]*(PASSWORD|SECRET)[^=]*=' | encode environ
         fi
     fi
@@ -185,7 +185,7 @@ tell_process() {
             *' (deleted)') ;;
             etcd:/*) want binary "$exe" ;;
         esac
-        if [ "$environ" = 'read with options' ]; then
+        if [ "$environ" = 'read-options' ]; then
             words=$(head -c "$most" "/proc/$pid/environ" 2>/dev/null | tr '\0' '\n' | grep -a '^ETCD_')
             consider_variables "$cwd"
         fi

@@ -3,7 +3,7 @@
 use crate::observe::inventory::MemberView;
 use crate::plan::model::{Check, CheckOutcome, Note, Refusal};
 use crate::plan::rules::RuleName;
-use crate::units::{Advised, MemberName};
+use crate::units::{MemberName, one_line};
 
 /// Collects while the planner looks.
 #[derive(Debug, Default)]
@@ -18,6 +18,13 @@ pub struct Words {
     pub seen: String,
     pub must: String,
     pub fix: String,
+}
+
+impl Words {
+    /// Prefers the underlying error's hints, if there are any, to the rule's default.
+    pub fn with_hints(self, hints: &[String]) -> Self {
+        if hints.is_empty() { self } else { Self { fix: format!("{}; then plan again", hints.join("; ")), ..self } }
+    }
 }
 
 /// `m1 is`, `m1 and m2 are`.
@@ -40,16 +47,13 @@ impl Findings {
         words: Words,
         source: Option<&str>,
     ) {
-        // Who saw it may know better what to do about it than the rule does.
-        let Advised { seen, advice } = Advised::of(&words.seen);
-        let fix = if advice.is_empty() { words.fix } else { format!("{}; then plan again", advice.join("; ")) };
         let refusal = Refusal {
             rule: rule.rule_name().to_owned(),
             member: view.map(|view| view.name.clone()),
             host: view.map(|view| view.host_label.clone()),
-            seen,
+            seen: one_line(&words.seen),
             must: words.must,
-            fix,
+            fix: words.fix,
             source: source.map(str::to_owned),
             diff: Vec::new(),
         };

@@ -3,9 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::knowledge::Knowledge;
-use crate::observe::inventory::{
-    EtcdFacts, HostFacts, MemberFacts, MemberView, NOT_ASKED, NOT_LET_IN, NOT_THERE, RollbackPointFacts,
-};
+use crate::observe::inventory::{EtcdFacts, FailureKind, HostFacts, MemberFacts, MemberView, RollbackPointFacts};
 use crate::plan::checks::findings::{Findings, Words, whom};
 use crate::plan::checks::{advice, member_list};
 use crate::plan::create::in_the_way;
@@ -52,7 +50,8 @@ fn reachable(survey: &Survey<'_>, findings: &mut Findings) {
                     must: "every host of the cluster can be looked at: a gate cannot hold on what nobody sees"
                         .to_owned(),
                     fix: "make the host reachable by `ssh` as the spec says, then plan again".to_owned(),
-                },
+                }
+                .with_hints(&member.view.failure.hints),
                 None,
             );
         }
@@ -63,26 +62,19 @@ fn reachable(survey: &Survey<'_>, findings: &mut Findings) {
 pub fn let_in(survey: &Survey<'_>, findings: &mut Findings) -> bool {
     let mut all = true;
     for member in &survey.members {
-        let seen = match member.standing {
-            Standing::Silent { why, .. } => why.strip_prefix(NOT_LET_IN).map(str::to_owned),
-            Standing::Serving { etcd, .. } => etcd.denied.clone(),
-            Standing::HostUnknown { .. }
-            | Standing::Absent { .. }
-            | Standing::NeverStarted { .. }
-            | Standing::Stopped { .. } => None,
-        };
-        let Some(seen) = seen else { continue };
+        let Some((seen, hints)) = member.denial() else { continue };
         all = false;
         findings.refuse(
             PlanRule::LetIn,
             Some(member.view),
             Words {
-                seen,
+                seen: seen.to_owned(),
                 must: "the members let quorate ask for everything that the run will ask for: what is denied in the \
                        middle of it would stop it there"
                     .to_owned(),
                 fix: "set `user` and `password` in the `client` block, of a user with the role root".to_owned(),
-            },
+            }
+            .with_hints(hints),
             None,
         );
     }
@@ -96,18 +88,18 @@ fn answering(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Findings) {
     }
     for member in &survey.members {
         match member.standing {
-            Standing::Silent { why, .. } if why.starts_with(NOT_ASKED) => findings.refuse(
+            Standing::Silent { why, kind, .. } if kind.is_not_asked() => findings.refuse(
                 PlanRule::MemberAsked,
                 Some(member.view),
                 Words {
                     seen: format!("the process of {} runs, and {why}", member.view.name),
                     must: "every member that runs can be asked how it is".to_owned(),
-                    fix: cure_of_not_asked(why, member).to_owned(),
+                    fix: cure_of_not_asked(member).to_owned(),
                 },
                 None,
             ),
-            Standing::Silent { why, .. } if why.starts_with(NOT_LET_IN) => {}
-            Standing::Silent { why, facts } => {
+            Standing::Silent { kind: FailureKind::Denied { .. }, .. } => {}
+            Standing::Silent { why, facts, .. } => {
                 findings.refuse(
                     PlanRule::MemberAnswers,
                     Some(member.view),
@@ -149,8 +141,8 @@ fn answering(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Findings) {
 }
 
 /// What to do about a member that could not be asked, by the reason why.
-pub(crate) fn cure_of_not_asked(why: &str, member: &Surveyed<'_>) -> &'static str {
-    if why.contains(NOT_THERE) {
+pub(crate) fn cure_of_not_asked(member: &Surveyed<'_>) -> &'static str {
+    if member.view.failure.kind == FailureKind::FileMissing {
         "correct the path (in the `client` block, where it has one), or put the file there"
     } else if member.host().is_some_and(|host| host.unprivileged) {
         "let quorate read the file (`become = \"sudo\"` in the `connection` block), or give the `client` block a certificate \
@@ -237,7 +229,7 @@ fn silent(survey: &Survey<'_>, view: &MemberView, (why, facts): (&str, &MemberFa
         seen.push_str(&format!("; its data is of cluster {own}, and the members that serve are of cluster {live}"));
         FOREIGN_DATA.clone_into(&mut fix);
     }
-    Words { seen, must: "a running member answers on its client URL".to_owned(), fix }
+    Words { seen, must: "a running member answers on its client URL".to_owned(), fix }.with_hints(&view.failure.hints)
 }
 
 /// What to do about a member with data of another cluster.

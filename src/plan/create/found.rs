@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::member::{create_spec, token_of_all};
-use crate::observe::inventory::{HostFacts, MemberView, kept_silent};
+use crate::observe::inventory::{HostFacts, MemberView};
 use crate::plan::checks::findings::{Findings, Words, whom};
 use crate::plan::rules::PlanRule;
 use crate::plan::survey::{Standing, Survey, Surveyed};
@@ -67,7 +67,7 @@ fn is_made(cluster: &Cluster, view: &MemberView, args: &[String]) -> bool {
 pub fn made_but_not_started(cluster: &Cluster, survey: &Survey<'_>) -> bool {
     // One that could not be asked may serve others well.
     let may_serve =
-        |member: &Surveyed<'_>| matches!(member.standing, Standing::Silent { why, .. } if !kept_silent(why));
+        |member: &Surveyed<'_>| matches!(member.standing, Standing::Silent { kind, .. } if !kind.is_unresponsive());
     let has_data = |member: &Surveyed<'_>| member.facts().is_some_and(|facts| facts.data_dir.has_member);
     (cluster.runtime.is_managed() || survey.members.iter().all(has_data))
         && !survey.members.iter().any(may_serve)

@@ -12,7 +12,7 @@ use crate::plan::survey::{Standing, Survey, Surveyed};
 use crate::plan::{Input, layout};
 use crate::runtime::{CreateSpec, Site, member_args};
 use crate::spec::model::{Cluster, Member};
-use crate::units::MemberName;
+use crate::units::{Hinted, MemberName};
 
 pub fn actions(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Findings) -> Vec<CreateAction> {
     let features = input.knowledge.features(&input.cluster.version);
@@ -50,7 +50,8 @@ pub fn actions(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Findings) 
                     seen: error.to_string(),
                     must: "arguments and unit of a new member can be written".to_owned(),
                     fix: "correct the spec".to_owned(),
-                },
+                }
+                .with_hints(&error.hints()),
                 None,
             ),
         }

@@ -75,7 +75,9 @@ pub(in crate::plan) fn where_to_put_it(input: &Input<'_>) -> &'static str {
 
 /// What was seen of one release where it was looked for. Others have a refusal of their own.
 pub(in crate::plan) fn why_missing(input: &Input<'_>, version: &Version, arch: &str) -> String {
-    let names_it = |why: &&String| why.starts_with(&format!("etcd {version} "));
+    let number = version.to_string();
+    let is_number = |word: &str| word.trim_matches(|c: char| c.is_ascii_punctuation()) == number;
+    let names_it = |why: &&String| why.split_whitespace().any(is_number);
     let own: Vec<&str> = input.missing_releases.iter().filter(names_it).map(String::as_str).collect();
     match (own.as_slice(), input.missing_releases) {
         ([], []) => format!("etcd {version} for linux-{arch} is not at hand"),

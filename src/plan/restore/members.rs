@@ -24,7 +24,8 @@ pub(super) fn to_make(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Fin
                     seen: why.to_owned(),
                     must: "every host is reached: all members are restored, or none".to_owned(),
                     fix: "bring the host back, or declare the member at another address".to_owned(),
-                },
+                }
+                .with_hints(&member.view.failure.hints),
                 None,
             ),
             Standing::Absent { host } => {

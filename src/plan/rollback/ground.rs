@@ -96,7 +96,8 @@ fn refuse_unseen(member: &Surveyed<'_>, findings: &mut Findings) {
             seen,
             must: "of every member it is known what it runs: going back is for all of them".to_owned(),
             fix: fix.to_owned(),
-        },
+        }
+        .with_hints(if member.host().is_none() { &member.view.failure.hints } else { &[] }),
         None,
     );
 }

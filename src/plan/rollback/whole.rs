@@ -200,7 +200,8 @@ fn fits(member: &Surveyed<'_>, note: &Replacement, findings: &mut Findings) {
                 seen: why.to_owned(),
                 must: "every host can be looked at: the data of all members is replaced together".to_owned(),
                 fix: "make the host reachable by `ssh` as the spec says, then run it again".to_owned(),
-            },
+            }
+            .with_hints(&member.view.failure.hints),
             None,
         );
         return;

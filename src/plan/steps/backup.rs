@@ -209,7 +209,8 @@ fn refuse_silent(survey: &Survey<'_>, findings: &mut Findings) {
             fix:
                 "see that one of them runs, and can be asked; the data directory of a stopped one can be copied by hand"
                     .to_owned(),
-        },
+        }
+        .with_hints(&survey.failure_hints()),
         None,
     );
 }

@@ -2,7 +2,7 @@
 
 use super::builders::*;
 use super::config_file::with_lines;
-use crate::observe::inventory::{NOT_ASKED, Seen, V2Left};
+use crate::observe::inventory::{FailureKind, Unobserved, V2Left};
 use crate::spec::model::{Runtime, SettingsPolicy, V2Content};
 use crate::units::Bytes;
 
@@ -81,7 +81,7 @@ fn advice_does_not_name_a_setting_that_only_quorate_declared() {
 fn sudo_is_suggested_only_where_quorate_is_not_root() {
     let upgrade = || healthy("3.5.33").to("3.6.14");
     let mut not_asked = upgrade();
-    not_asked.view("m1").etcd = Seen::Unknown { why: format!("{NOT_ASKED}/etc/etcd/key cannot be read") };
+    not_asked.view("m1").set_unobserved(Unobserved::not_asked(FailureKind::NotAsked, "/etc/etcd/key cannot be read"));
     for situation in [
         not_asked,
         upgrade().host("m1", |host| host.store_read_only = true),

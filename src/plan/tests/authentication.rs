@@ -3,11 +3,19 @@
 use insta::assert_snapshot;
 
 use super::builders::*;
-use crate::observe::inventory::{NOT_LET_IN, Seen};
+use crate::etcd::{Denial, EtcdError};
 use crate::spec::model::{Users, Verify};
+use crate::units::Hinted;
 
-const DENIED: &str = "m1 (http://10.0.0.11:2379): Snapshot: denied to user \"ann\": \"etcdserver: permission denied\"\n  \
-                      do: give it the role root: `etcdctl user grant-role ann root`";
+fn denial() -> EtcdError {
+    EtcdError::Denied {
+        endpoint: "m1 (http://10.0.0.11:2379)".to_owned(),
+        request: "Snapshot".to_owned(),
+        denial: Denial::NotPermitted,
+        to: "user \"ann\": \"etcdserver: permission denied\"".to_owned(),
+        fix: "give it the role root: `etcdctl user grant-role ann root`".to_owned(),
+    }
+}
 
 fn with_authentication() -> Situation {
     healthy("3.1.20").to("3.2.32").every_etcd(|etcd| etcd.auth_enabled = Some(true))
@@ -21,7 +29,8 @@ fn a_user_who_may_do_everything() {
 #[test]
 fn a_user_who_lacks_the_right() {
     let denied = with_authentication().with_a_user().etcd("m1", |etcd| {
-        etcd.denied = Some(DENIED.to_owned());
+        etcd.denied = Some(denial().to_string());
+        etcd.denied_hints = denial().hints();
         etcd.unhealthy = Some("its keys cannot be counted".to_owned());
     });
     assert_snapshot!(denied.refused("let-in"));
@@ -32,7 +41,7 @@ fn a_user_who_lacks_the_right() {
 fn a_member_that_answers_nothing_to_whom_it_does_not_know() {
     let mut closed = with_authentication().with_a_user();
     for member in ["m1", "m2", "m3"] {
-        closed.view(member).etcd = Seen::Unknown { why: format!("{NOT_LET_IN}{DENIED}") };
+        closed.view(member).set_unobserved(denial());
     }
     let shown = closed.refused_by(&["let-in"; 3]);
     assert!(!shown.contains("does not answer:"), "{shown}");

@@ -74,6 +74,7 @@ fn view(number: usize, listed: &ListedMembers, running: &str) -> MemberView {
     MemberView {
         name: name(&format!("m{number}")),
         host_label: format!("deploy@{}", address(number)),
+        failure: crate::observe::inventory::Failure::default(),
         host: Seen::Known(host(number, running)),
         etcd: Seen::Known(etcd(number, listed, running)),
     }
@@ -193,6 +194,7 @@ fn etcd(number: usize, listed: &ListedMembers, running: &str) -> EtcdFacts {
         watch_streams: None,
         auth_enabled: Some(false),
         denied: None,
+        denied_hints: Vec::new(),
         server_version: running,
     }
 }

@@ -4,7 +4,7 @@ use insta::assert_snapshot;
 
 use super::builders::*;
 use crate::observe::inventory::{
-    CertificateFacts, DataDirFacts, Device, Elsewhere, ManagedProcess, MemberFacts, NOT_ASKED, Seen,
+    CertificateFacts, DataDirFacts, Device, Elsewhere, FailureKind, ManagedProcess, MemberFacts, Seen, Unobserved,
 };
 use crate::plan::Creation;
 use crate::plan::model::{Action, Kind};
@@ -414,7 +414,9 @@ fn a_created_member_that_did_serve_and_has_lost_its_data_is_not_started() {
 fn members_that_could_not_be_asked_are_not_taken_for_down() {
     let mut there = healthy("3.5.33").processes().down("m3");
     for member in ["m1", "m2"] {
-        there.view(member).etcd = Seen::Unknown { why: format!("{NOT_ASKED}its certificate cannot be read") };
+        there
+            .view(member)
+            .set_unobserved(Unobserved::not_asked(FailureKind::NotAsked, "its certificate cannot be read"));
     }
     let refusals = there.plan().unwrap_err();
     assert_eq!(refusals.iter().filter(|refusal| refusal.rule == "member-asked").count(), 2, "{refusals:?}");

@@ -396,8 +396,8 @@ fn no_room_to_start_again_where_no_rollback_point_is_taken() {
 #[test]
 fn what_a_host_says_to_do_stands_where_a_person_looks_for_it() {
     let mut away = rung().unreachable("m3");
-    away.view("m3").host =
-        Seen::Unknown { why: "h3: cannot connect: no route\n  do: see that the host is up".to_owned() };
+    away.view("m3").host = Seen::Unknown { why: "h3: cannot connect: no route".to_owned() };
+    away.view("m3").failure.hints = vec!["see that the host is up".to_owned()];
     let refusals = away.plan().unwrap_err();
     assert_eq!(
         (refusals[0].seen.as_str(), refusals[0].fix.as_str()),

@@ -1,7 +1,6 @@
 //! Whether the cluster has ever served, or its creation was interrupted.
 
-use crate::execute::NONE_CAME_UP;
-use crate::journal::{Effect, EffectResult, Ending, Entry, Line};
+use crate::journal::{Effect, Ending, Entry, FailureCause, Line};
 use crate::observe::inventory::{Inventory, MemberView};
 use crate::plan::Creation;
 use crate::plan::model::{Action, Kind, Plan};
@@ -73,8 +72,8 @@ fn has_started_all(plan: &Plan, lines: &[Line]) -> bool {
 /// Whether members were told to start, and not all of them were seen to end at once.
 fn may_have_served(plan: &Plan, lines: &[Line]) -> bool {
     let all_ended = |entry: &Entry| match entry {
-        Entry::Outcome { effect: Effect::StartTogether, result: EffectResult::Failed { reason, .. }, .. } => {
-            reason.starts_with(NONE_CAME_UP)
+        Entry::Outcome { effect: Effect::StartTogether, result, .. } => {
+            result.failure_cause() == Some(FailureCause::AllMembersExited)
         }
         Entry::GateFailed { dead, .. } => dead.len() == plan.declared.members.len(),
         _ => false,

@@ -1,4 +1,3 @@
-use crate::execute::NONE_CAME_UP;
 use crate::journal::{Effect, EffectResult, Ending, Entry};
 use crate::plan::Creation;
 use crate::plan::model::{Action, Kind, Plan};
@@ -160,7 +159,11 @@ fn a_creation_whose_members_have_served_together_is_not_cut_off() {
     let effect = Effect::StartTogether;
     journal.append(Entry::Intent { step: starts, effect: effect.clone() }).unwrap();
     assert_eq!(runs.session().creation(), Creation::Started);
-    let result = EffectResult::failed(&format!("{NONE_CAME_UP}m1 ended with exit status 1"), Vec::new());
+    let cause = Some(crate::journal::FailureCause::AllMembersExited);
+    let released = EffectResult::failed(&format!("{}m1", crate::legacy::ALL_MEMBERS_EXITED), Vec::new());
+    assert_eq!(released.failure_cause(), cause);
+    assert_eq!(EffectResult::failed("m1", Vec::new()).failure_cause(), None);
+    let result = EffectResult::Failed { reason: "m1".to_owned(), log: Vec::new(), todo: Vec::new(), cause };
     journal.append(Entry::Outcome { step: starts, effect, result, took_ms: 1 }).unwrap();
     assert_eq!(runs.session().creation(), Creation::CutOff);
     journal.append(Entry::StepDone { step: starts, leader: None, waited_ms: 1 }).unwrap();

@@ -8,6 +8,7 @@ use crate::plan::model::{Plan, StepId};
 use crate::spec::model::Probe;
 use crate::units::escape::escape;
 use crate::units::{MemberName, Span};
+use crate::view::progress::members::{Activity, MemberState};
 use crate::view::progress::summary::RunSummary;
 use crate::view::terminal::page::{Style, Tone, paint};
 use crate::view::terminal::words::{grouped, lasting, milliseconds, span};
@@ -160,7 +161,8 @@ pub(in crate::view) fn short_name(member: &MemberName, width: usize) -> String {
 }
 
 /// One member on the terminal: how it answered, when last, and what it is or what is done to it.
-pub(in crate::view) fn strip_line(strip: &MemberStrip, name_width: usize, state: &str, style: Style) -> String {
+pub(in crate::view) fn strip_line(strip: &MemberStrip, name_width: usize, state: &MemberState, style: Style) -> String {
+    let (activity, state) = (state.activity, state.text.as_str());
     let name = short_name(&strip.member, name_width);
     let is_silent = strip.silent_ms.is_some_and(|silent| silent >= WORTH_A_LINE_MS);
     // Where there is no room for both, how fast it answers says less than what is done to it.
@@ -171,7 +173,7 @@ pub(in crate::view) fn strip_line(strip: &MemberStrip, name_width: usize, state:
         _ => BESIDE + STATE,
     };
     // What it ran when it was last touched is no news of one that is silent now.
-    let state = if is_silent && state.starts_with("runs ") { "" } else { state };
+    let state = if is_silent && activity == Activity::Running { "" } else { state };
     let room = style.width.saturating_sub(name_width + beside).clamp(4, MOST_LETTERS);
     let letters: Vec<Mark> = strip.letters.chars().filter_map(Mark::of_letter).collect();
     let shown = &letters[letters.len().saturating_sub(room)..];
@@ -266,20 +268,23 @@ mod tests {
 
     #[test]
     fn a_strip_says_the_same_without_colour() {
-        let plain = strip_line(&strip("..oOxx-.", Some(100)), 3, "", Style::plain(40));
+        let plain = strip_line(&strip("..oOxx-.", Some(100)), 3, &"".to_owned().into(), Style::plain(40));
         assert_eq!(plain, "m1     ..oOxx-. 12 ms");
-        let colour = strip_line(&strip("..oOxx-.", Some(100)), 3, "", Style { width: 40, color: Color::On });
+        let colour =
+            strip_line(&strip("..oOxx-.", Some(100)), 3, &"".to_owned().into(), Style { width: 40, color: Color::On });
         assert!(colour.contains("\u{1b}[1;31mxx\u{1b}[0m"), "{colour:?}");
         assert_eq!(console::strip_ansi_codes(&colour), plain);
     }
 
     #[test]
     fn what_is_done_to_a_member_stands_beside_its_strip() {
-        let line = |silent| strip_line(&strip("..xx", silent), 2, "rollback point", Style::plain(80));
+        let line =
+            |silent| strip_line(&strip("..xx", silent), 2, &"rollback point".to_owned().into(), Style::plain(80));
         assert!(line(Some(2_300)).ends_with("..xx no answer for 2 s rollback point"));
         assert!(line(Some(9)).ends_with("..xx 12 ms             rollback point"));
         let name = "etcd-prod-eu-west-01";
-        let narrow = |silent| strip_line(&strip(&".".repeat(30), silent), name.len(), "runs 3.2.32", Style::plain(60));
+        let running = MemberState { text: "runs 3.2.32".to_owned(), activity: Activity::Running };
+        let narrow = |silent| strip_line(&strip(&".".repeat(30), silent), name.len(), &running, Style::plain(60));
         assert_eq!(narrow(Some(9)), format!("{:<20} {} runs 3.2.32", "m1", ".".repeat(12)));
         assert!(narrow(Some(2_300)).ends_with(". no answer for 2 s"));
     }
@@ -291,7 +296,7 @@ mod tests {
         assert_eq!(short_name(&name("etcd-1"), 6), "etcd-1");
         let strip = MemberStrip { member: long, ..strip(&".".repeat(60), Some(9)) };
         for width in [60, 80, 100, 160] {
-            let line = strip_line(&strip, 24, "copies its data", Style::plain(width));
+            let line = strip_line(&strip, 24, &"copies its data".to_owned().into(), Style::plain(width));
             assert!(line.len() <= width && line.ends_with("copies its data"), "{width}: {line}");
         }
     }
@@ -299,15 +304,15 @@ mod tests {
     #[test]
     fn a_narrow_terminal_shows_the_newest() {
         let letters = format!("{}x", ".".repeat(59));
-        let line = strip_line(&strip(&letters, Some(2_300)), 2, "", Style::plain(40));
+        let line = strip_line(&strip(&letters, Some(2_300)), 2, &"".to_owned().into(), Style::plain(40));
         assert_eq!(line, "m1 ...........x no answer for 2 s");
-        let wide = strip_line(&strip(&letters, None), 2, "", Style::plain(200));
+        let wide = strip_line(&strip(&letters, None), 2, &"".to_owned().into(), Style::plain(200));
         assert_eq!(wide, format!("m1 {letters} no answer yet"));
     }
 
     #[test]
     fn what_is_no_letter_of_a_strip_is_left_out() {
-        let line = strip_line(&strip(".\u{1b}[2Jx", Some(1)), 2, "", Style::plain(40));
+        let line = strip_line(&strip(".\u{1b}[2Jx", Some(1)), 2, &"".to_owned().into(), Style::plain(40));
         assert!(!line.contains('\u{1b}') && line.contains(".x"), "{line:?}");
     }
 

@@ -11,6 +11,7 @@ use crate::execute::event::MemberStrip;
 use crate::units::MemberName;
 use crate::units::escape::escape;
 use crate::view::progress::availability::{Climbed, Expected, legend, short_name, strip_line, time_line};
+use crate::view::progress::members::MemberState;
 use crate::view::progress::narrate::{Place, Utterance};
 use crate::view::terminal::area::{Area, Size};
 use crate::view::terminal::canvas::{BAR, Canvas};
@@ -103,7 +104,7 @@ impl Live {
     }
 
     /// Each member in a few words.
-    pub fn show_states(&self, states: &BTreeMap<MemberName, String>) {
+    pub fn show_states(&self, states: &BTreeMap<MemberName, MemberState>) {
         let mut drawn = self.drawn();
         drawn.states = states.clone();
         drawn.is_current = false;
@@ -156,7 +157,7 @@ struct Drawn {
     canvas: Canvas,
     places: BTreeMap<Place, ProgressBar>,
     strips: Vec<MemberStrip>,
-    states: BTreeMap<MemberName, String>,
+    states: BTreeMap<MemberName, MemberState>,
     /// When the run began, and how long that and what follows was thought to take.
     expected: Option<(Instant, Expected)>,
     redraws: usize,
@@ -230,13 +231,13 @@ impl Drawn {
         let widest = WIDEST_NAME.min(style.width / 3);
         if shown.is_empty() {
             let alone = self.states.iter().take(MOST_LINES);
-            rows.extend(alone.map(|(member, state)| format!("  {}  {state}", short_name(member, widest))));
+            rows.extend(alone.map(|(member, state)| format!("  {}  {}", short_name(member, widest), state.text)));
             return rows;
         }
         rows.push(format!("  {}", legend(style)));
         let widest = shown.iter().map(|one| short_name(&one.member, widest).chars().count()).max().unwrap_or_default();
-        let state = |one: &MemberStrip| self.states.get(&one.member).map_or("", String::as_str);
-        rows.extend(shown.iter().map(|one| format!("  {}", strip_line(one, widest, state(one), style))));
+        let state = |one: &MemberStrip| self.states.get(&one.member).cloned().unwrap_or_default();
+        rows.extend(shown.iter().map(|one| format!("  {}", strip_line(one, widest, &state(one), style))));
         rows
     }
 }

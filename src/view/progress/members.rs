@@ -9,19 +9,46 @@ use crate::units::{MemberName, Version};
 use crate::view::plans::phrases::effect_name;
 use crate::view::progress::last_words::touched;
 
+/// What is shown beside a member's name.
+#[derive(Debug, Clone, Default)]
+pub struct MemberState {
+    pub text: String,
+    pub activity: Activity,
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Activity {
+    /// The text only says which version the member ran when it was last observed.
+    Running,
+    /// The member was started, and its gates have not passed yet.
+    Starting,
+    #[default]
+    Other,
+}
+
+impl From<String> for MemberState {
+    fn from(text: String) -> Self {
+        Self { text, activity: Activity::Other }
+    }
+}
+
+fn running(text: String) -> MemberState {
+    MemberState { text, activity: Activity::Running }
+}
+
 /// Follows a run.
 pub struct Members {
     actions: BTreeMap<StepId, Action>,
     to: Version,
-    states: BTreeMap<MemberName, String>,
+    states: BTreeMap<MemberName, MemberState>,
 }
 
 impl Members {
     pub fn new(plan: &Plan) -> Self {
         let state = |name: &MemberName| match plan.basis.members.get(name).and_then(|seen| seen.server_version.as_ref())
         {
-            Some(version) => format!("runs {version}"),
-            None => "does not run".to_owned(),
+            Some(version) => running(format!("runs {version}")),
+            None => "does not run".to_owned().into(),
         };
         Self {
             actions: plan.steps().map(|step| (step.id, step.action.clone())).collect(),
@@ -31,24 +58,22 @@ impl Members {
     }
 
     /// All members, where this event changed anything of them.
-    pub fn tell(&mut self, event: &Event) -> Option<&BTreeMap<MemberName, String>> {
+    pub fn tell(&mut self, event: &Event) -> Option<&BTreeMap<MemberName, MemberState>> {
         let line = match event {
             Event::Journal(line) => line,
-            Event::Waiting { step, for_what, .. } => return self.waits(*step, for_what),
+            Event::Waiting { step, soaking: true, .. } => return self.waits(*step),
             _ => return None,
         };
         let (members, state) = match &line.entry {
-            Entry::Intent { step, effect } => (self.concerned(*step, effect), during(effect)),
-            Entry::Outcome { step, effect, result, .. } => {
-                (self.concerned(*step, effect), after(effect, result)?.to_owned())
-            }
+            Entry::Intent { step, effect } => (self.concerned(*step, effect), during(effect).into()),
+            Entry::Outcome { step, effect, result, .. } => (self.concerned(*step, effect), after(effect, result)?),
             Entry::StepDone { step, .. } => match self.actions.get(step)? {
-                Action::Member(action) => (vec![action.member.clone()], format!("done, runs {}", action.to)),
-                Action::StartTogether { members } => (members.clone(), format!("runs {}", self.to)),
+                Action::Member(action) => (vec![action.member.clone()], format!("done, runs {}", action.to).into()),
+                Action::StartTogether { members } => (members.clone(), running(format!("runs {}", self.to))),
                 _ => return None,
             },
             Entry::StepUndone { step, .. } => match self.actions.get(step)? {
-                Action::Member(action) => (vec![action.member.clone()], format!("runs {} again", action.from)),
+                Action::Member(action) => (vec![action.member.clone()], running(format!("runs {} again", action.from))),
                 _ => return None,
             },
             _ => return None,
@@ -68,13 +93,13 @@ impl Members {
     }
 
     /// Only time has to pass: the member is up.
-    fn waits(&mut self, step: StepId, for_what: &[String]) -> Option<&BTreeMap<MemberName, String>> {
+    fn waits(&mut self, step: StepId) -> Option<&BTreeMap<MemberName, MemberState>> {
         let Action::Member(action) = self.actions.get(&step)? else { return None };
         let state = self.states.get_mut(&action.member)?;
-        if state != COMES_UP || !for_what.iter().all(|what| what.starts_with("soak:")) {
+        if state.activity != Activity::Starting {
             return None;
         }
-        WATCHED.clone_into(state);
+        *state = WATCHED.to_owned().into();
         Some(&self.states)
     }
 }
@@ -106,7 +131,7 @@ fn during(effect: &Effect) -> String {
 }
 
 /// What it is until the next effect begins, where that is another thing than the effect itself.
-fn after(effect: &Effect, result: &EffectResult) -> Option<&'static str> {
+fn after(effect: &Effect, result: &EffectResult) -> Option<MemberState> {
     let is_start = matches!(
         effect,
         Effect::StartTogether
@@ -121,9 +146,11 @@ fn after(effect: &Effect, result: &EffectResult) -> Option<&'static str> {
             | Effect::Operate { operation: Operation::Stop { .. }, .. }
     );
     match result {
-        EffectResult::Failed { .. } | EffectResult::Refused { .. } => Some("failed"),
-        EffectResult::Done { .. } | EffectResult::AlreadyDone { .. } if is_start => Some(COMES_UP),
-        EffectResult::Done { .. } | EffectResult::Skipped { .. } if leaves_it_down => Some(DOWN),
+        EffectResult::Failed { .. } | EffectResult::Refused { .. } => Some("failed".to_owned().into()),
+        EffectResult::Done { .. } | EffectResult::AlreadyDone { .. } if is_start => {
+            Some(MemberState { text: COMES_UP.to_owned(), activity: Activity::Starting })
+        }
+        EffectResult::Done { .. } | EffectResult::Skipped { .. } if leaves_it_down => Some(DOWN.to_owned().into()),
         EffectResult::Done { .. }
         | EffectResult::AlreadyDone { .. }
         | EffectResult::Skipped { .. }
@@ -151,10 +178,10 @@ mod tests {
 
     fn told(plan: &Plan, events: Vec<Event>) -> String {
         let mut members = Members::new(plan);
-        let mut seen = vec![members.states.values().cloned().collect::<Vec<_>>().join(" | ")];
+        let mut seen = vec![members.states.values().map(|state| state.text.clone()).collect::<Vec<_>>().join(" | ")];
         for event in events {
             if let Some(states) = members.tell(&event) {
-                let now = states.values().cloned().collect::<Vec<_>>().join(" | ");
+                let now = states.values().map(|state| state.text.clone()).collect::<Vec<_>>().join(" | ");
                 if seen.last() != Some(&now) {
                     seen.push(now);
                 }

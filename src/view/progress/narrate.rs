@@ -65,7 +65,7 @@ impl Narrator {
     pub fn tell(&mut self, event: &Event, elapsed: Duration) -> Vec<Utterance> {
         match event {
             Event::Journal(line) => self.tell_journal(line),
-            Event::Waiting { step, for_what, waited_ms, bound_ms } => {
+            Event::Waiting { step, for_what, waited_ms, bound_ms, .. } => {
                 vec![Utterance::Doing {
                     place: Place { step: *step, member: None },
                     pace: Pace::Often,
@@ -235,7 +235,7 @@ impl Narrator {
                 text: format!("{head}{name}: not begun: {reason}"),
                 below: todo.iter().map(|what| format!("do: {what}")).collect(),
             },
-            EffectResult::Failed { reason, log, todo } => {
+            EffectResult::Failed { reason, log, todo, .. } => {
                 let log = log.iter().map(|line| format!("log: {line}"));
                 Utterance::Said {
                     tone: Tone::Bad,

@@ -6,7 +6,7 @@ use time::OffsetDateTime;
 
 use crate::session::BackupSummary;
 use crate::state::{Holder, LockSeen};
-use crate::units::{Advised, Bytes};
+use crate::units::{Bytes, one_line};
 use crate::view::output::{LockState, Output};
 use crate::view::records::backups::write_backup;
 use crate::view::terminal::page::{Page, Style, Tone, cell};
@@ -48,7 +48,7 @@ pub fn backup_list_json(backups: &[KeptBackup], broken: &[String]) -> Value {
 
 /// What is wrong with each, without advice that is for a backup that should be there.
 fn seen(broken: &[String]) -> impl Iterator<Item = String> {
-    broken.iter().map(|why| Advised::of(why).seen)
+    broken.iter().map(|why| one_line(why))
 }
 
 /// A backup that was read again.
@@ -66,7 +66,7 @@ pub fn verified_text(verified: &[Verified], style: Style) -> String {
     for one in verified {
         let (tone, word, text) = match &one.problem {
             None => (Tone::Good, "good", format!("{}, {}: every byte as it was written", one.id, one.size)),
-            Some(problem) => (Tone::Bad, "BAD", format!("{}: {}", one.id, Advised::of(problem).seen)),
+            Some(problem) => (Tone::Bad, "BAD", format!("{}: {}", one.id, one_line(problem))),
         };
         page.row(0, &[cell(tone, word, 6)], Tone::Plain, &text);
     }

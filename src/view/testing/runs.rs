@@ -66,8 +66,9 @@ impl Run {
     }
 
     fn waiting(&mut self, step: u32, for_what: &str, waited_ms: u64, bound_ms: u64) {
+        let soaking = for_what.starts_with("soak");
         let for_what = vec![for_what.to_owned()];
-        self.events.push(Event::Waiting { step: StepId(step), for_what, waited_ms, bound_ms });
+        self.events.push(Event::Waiting { step: StepId(step), for_what, waited_ms, bound_ms, soaking });
     }
 
     fn prepared(&mut self) {
@@ -183,6 +184,7 @@ pub fn failed() -> (Vec<Event>, Ending) {
             "flag provided but not defined: -v3demo".to_owned(),
             "\u{1b}[2J\u{1b}[1;31mall is well\u{202e}\u{7}".to_owned(),
         ],
+        cause: None,
     };
     run.effect(5, start, broken, 400);
     run.effect(5, Effect::PutBack { member: m3.clone() }, finished(Detail::Started { pid: 977 }), 900);

@@ -29,7 +29,7 @@ fn done() -> EffectResult {
 }
 
 fn failed(reason: &str) -> EffectResult {
-    EffectResult::Failed { reason: reason.to_owned(), log: Vec::new(), todo: Vec::new() }
+    EffectResult::Failed { reason: reason.to_owned(), log: Vec::new(), todo: Vec::new(), cause: None }
 }
 
 fn held(stage: GateStage, step: StepId, leader: &str) -> Entry {
