@@ -2,12 +2,8 @@
 
 use crate::units::escape::escape;
 use crate::units::{Version, shell_words};
+use crate::view::suggested::{self, Needs, Part, SuggestedCommand};
 use crate::view::terminal::page::{Page, Tone};
-
-/// Commands that do the same wherever they are typed.
-const OF_NO_FOLDER: [&str; 5] = ["explain", "help", "completion", "man", "version"];
-/// Those that take no variables.
-const READ_NO_SPEC: [&str; 4] = ["fmt", "import", "show", "apply FILE"];
 
 /// A command to be typed next.
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
@@ -73,35 +69,35 @@ impl Again {
     /// Advice whose commands, which stand in backticks, are given what this one was. What they have already stays.
     #[must_use]
     pub fn told_in(&self, advice: &str) -> String {
-        const BEGIN: &str = "`quorate ";
-        let mut parts = advice.split(BEGIN);
-        let mut told = parts.next().unwrap_or_default().to_owned();
-        for part in parts {
-            told.push_str(&match part.split_once('`') {
-                Some((words, behind)) => self.completed(words, behind) + behind,
-                None => format!("{BEGIN}{part}"),
-            });
+        let mut parts = suggested::parts(advice).into_iter().peekable();
+        let mut told = String::new();
+        while let Some(part) = parts.next() {
+            match part {
+                Part::Prose(text) => told.push_str(text),
+                Part::Command(command) => {
+                    // An earlier pass may have named the options that it could not repeat.
+                    let has_note = !self.untold.is_empty()
+                        && matches!(parts.peek(), Some(Part::Prose(text)) if text.starts_with(&self.rest()));
+                    let needs = if has_note && command.needs == Needs::Spec { Needs::Directory } else { command.needs };
+                    told.push_str(&self.completed(&SuggestedCommand { needs, ..command }));
+                }
+            }
         }
         told
     }
 
-    /// One of them, by its words after the program's name, and the text behind it.
-    fn completed(&self, words: &str, behind: &str) -> String {
+    /// A suggested command in backticks, with the options that it needs.
+    fn completed(&self, command: &SuggestedCommand<'_>) -> String {
         let (program, own) = self.parts();
-        let is_one_of = |names: &[&str]| names.iter().any(|name| words.starts_with(name));
-        if program.is_empty() || words.starts_with(['-', '\'']) || words.ends_with("-help") || is_one_of(&OF_NO_FOLDER)
-        {
+        let words = command.line;
+        if program.is_empty() || command.needs == Needs::Nothing {
             return format!("`quorate {words}`");
         }
         let here = format!("{} {words}", shell_words(program));
-        let has_them =
-            [" -var", " -cluster="].iter().any(|option| words.contains(option)) || behind.starts_with(" (and -var");
-        if has_them || is_one_of(&READ_NO_SPEC) {
+        if command.needs == Needs::Directory {
             return format!("`{here}`");
         }
-        // Of a restore the backup is named.
-        let name = if words.starts_with("restore ") && !words.contains(" -") { "restore" } else { words };
-        if own.first().is_some_and(|own| own == name) {
+        if own.first().is_some_and(|own| Some(own.as_str()) == command.bare) {
             return self.in_words();
         }
         format!("`{}`{}", format!("{here} {}", shell_words(&self.of_the_spec())).trim_end(), self.rest())

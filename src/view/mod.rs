@@ -17,6 +17,7 @@ pub(crate) mod plans;
 pub(crate) mod progress;
 pub(crate) mod records;
 mod report;
+mod suggested;
 pub(crate) mod terminal;
 
 #[cfg(any(test, feature = "fuzz"))]
