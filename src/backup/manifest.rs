@@ -386,6 +386,7 @@ pub(super) fn as_its_schema_says(dir: &Path) -> serde_json::Value {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::units::Hinted;
 
     fn manifest(id: &str, cluster: &str, taken_at: &str) -> Manifest {
         Manifest {
@@ -462,7 +463,7 @@ mod tests {
         let listing = list(root.path()).unwrap();
         assert!(listing.complete.is_empty());
         assert!(listing.broken[0].error.to_string().contains("it was changed since it was written"), "{listing:?}");
-        let said = find_in(root.path(), "a").unwrap_err().to_string();
+        let said = find_in(root.path(), "a").unwrap_err().advised().pack();
         assert!(said.contains("it was changed since it was written") && said.contains("use another backup"), "{said}");
         assert!(find_in(root.path(), "b").unwrap().is_none());
         std::fs::write(&sum, "what?").unwrap();

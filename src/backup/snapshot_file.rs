@@ -75,6 +75,7 @@ fn explain(path: &Path, error: SnapshotFileError) -> BackupError {
 
 #[cfg(test)]
 mod tests {
+    use crate::units::Hinted;
     use crate::units::Sha256;
 
     #[tokio::test]
@@ -93,7 +94,7 @@ mod tests {
             (sealed(only_magic), "format version 2"),
         ] {
             std::fs::write(&path, content).unwrap();
-            let error = super::super::open(dir.path(), path.to_str().unwrap()).await.unwrap_err().to_string();
+            let error = super::super::open(dir.path(), path.to_str().unwrap()).await.unwrap_err().advised().pack();
             assert!(error.contains(cause) && error.contains("etcdctl snapshot save"), "{error}");
         }
     }

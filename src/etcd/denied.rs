@@ -154,6 +154,7 @@ mod tests {
     use super::super::testing::dialer;
     use super::super::{Login, TlsAccess};
     use super::*;
+    use crate::units::Hinted;
 
     fn endpoint(user: Option<&str>, certificate: Option<&str>) -> Endpoint {
         let pem = certificate.map(|name| {
@@ -171,7 +172,7 @@ mod tests {
 
     fn denied_to(user: Option<&str>, certificate: Option<&str>, said: &str) -> String {
         let denial = Denial::told_by(said).unwrap();
-        by_v3(&endpoint(user, certificate), "Range", denial, said).to_string()
+        by_v3(&endpoint(user, certificate), "Range", denial, said).advised().pack()
     }
 
     #[test]

@@ -24,7 +24,7 @@ use crate::plan::layout;
 use crate::plan::model::{Action, BackupAction, Kind, Plan, Step};
 use crate::runtime::database_is_missing;
 use crate::spec::model::Verify;
-use crate::units::{Bytes, ClusterId, MemberId, Version};
+use crate::units::{Bytes, ClusterId, Hinted, MemberId, Version};
 
 /// A line of progress for each so many bytes.
 const TELL_EVERY: u64 = 1 << 20;
@@ -77,7 +77,8 @@ pub async fn take(performer: &Performer<'_>, step: &Step) -> Result<EffectResult
     let follower = follower(world, action, request.source.cluster_id).await;
     let taken = take_with_follower(&request, follower).await?;
     if let Some(problem) = &taken.prune_problem {
-        performer.notice(format!("older backups could not be removed: {problem}"));
+        performer
+            .notice(format!("older backups could not be removed: {problem}", problem = problem.with_inline_hints()));
     }
     if let Some(refused) = lacks_v2_keys(performer, action).await? {
         return Ok(refused);

@@ -429,7 +429,7 @@ async fn an_account_without_a_shell_is_told_from_a_command_that_fails() {
     let host = sshd.connect().await;
     let error = host.run(&Command::new("true", &[])).await.unwrap_err();
     assert!(matches!(error, HostError::Access { .. }), "{error}");
-    assert!(error.advised().pack().contains("not available") && error.to_string().contains("/bin/sh"), "{error}");
+    assert!(error.to_string().contains("not available") && error.hints().concat().contains("/bin/sh"), "{error}");
 }
 
 #[tokio::test]

@@ -242,7 +242,7 @@ fn remove_here(path: &Path, kind: &str) -> Result<(), String> {
             if path.is_dir() && !path.is_symlink() { fs::remove_dir_all(path) } else { fs::remove_file(path) };
         return removed.map_err(|error| format!("{}: {error}", path.display()));
     }
-    backup::remove_orphan(path).map_err(|error| error.to_string())
+    backup::remove_orphan(path).map_err(|error| error.with_inline_hints())
 }
 
 /// All files below; what cannot be read counts nothing.

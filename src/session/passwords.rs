@@ -13,7 +13,7 @@ use crate::knowledge::Check;
 use crate::plan::model::{Kind, Plan};
 use crate::session::plan::Live;
 use crate::session::{Events, Session};
-use crate::units::MemberName;
+use crate::units::{Hinted, MemberName};
 
 /// Each login takes a member about a tenth of a second.
 const MOST_USERS: usize = 200;
@@ -31,7 +31,10 @@ impl Session {
             // Authentication is off.
             Err(EtcdError::Refused { .. }) => return,
             Err(error) => {
-                let text = format!("whether all users have their passwords still could not be seen: {error}");
+                let text = format!(
+                    "whether all users have their passwords still could not be seen: {error}",
+                    error = error.with_inline_hints()
+                );
                 return events(Event::Notice { text });
             }
         };

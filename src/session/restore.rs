@@ -19,7 +19,7 @@ use crate::session::releases::{Found, get};
 use crate::session::run::Ran;
 use crate::session::{Events, Session, SessionError};
 use crate::spec::model::{Toggle, Verify};
-use crate::units::Version;
+use crate::units::{Hinted, Version};
 
 impl Session {
     /// Opens the backup, looks at what is there, tries the backup with the declared version, and plans.
@@ -104,13 +104,17 @@ impl Session {
         if let Some(Err(error)) = backup.map(|backup| backup::begin_restore(&backup.path, &holder)) {
             // Who can write nothing there removes nothing from there either.
             events(Event::Notice {
-                text: format!("that the backup is being restored is not noted beside it: {error}"),
+                text: format!(
+                    "that the backup is being restored is not noted beside it: {error}",
+                    error = error.with_inline_hints()
+                ),
             });
         }
         let ran = self.execute(plan, live, stop, events).await?;
         if ran.ending == Ending::Succeeded {
             // The cluster is restored all the same.
-            let told = |error: &dyn std::fmt::Display| {
+            let told = |error: &dyn Hinted| {
+                let error = error.with_inline_hints();
                 events(Event::Notice { text: format!("what was left for the restore could not be removed: {error}") });
             };
             if let Err(error) = packed_set::forget(&restore.packed_dir) {

@@ -198,8 +198,9 @@ impl Sim {
                     self.follow(&refusals);
                 }
                 Applied::Ended(Ending::Failed { todo, .. }) => {
-                    if todo.iter().any(|what| what.contains("see it healthy") || what.contains("what does its log say"))
-                    {
+                    // The user acts only on a hint that names a stopped member.
+                    let mut stopped = self.world.members.iter().filter(|member| member.process.is_none());
+                    if stopped.any(|member| todo.iter().any(|hint| hint.contains(member.name.as_str()))) {
                         self.put_others_in_place();
                     }
                 }
