@@ -51,29 +51,28 @@ types backups 0 "quorate backup"
 BACKUP=$(basename "$(find "$SPEC/.quorate/backups" -name manifest.json -printf '%h\n')")
 types backups 0 "quorate restore ID"
 types restore 0 "quorate restore 20261121T095732Z-fc0332c1"
-types restore 0 "quorate restore -anew BACKUP"
+types restore 0 "quorate restore -from-scratch BACKUP"
 
 # Held while versions are mixed, and back: at once, then by a plan.
 declare_that release '"3.2.32"'
 declare_that hold_before '"no-return"'
-types after-an-interruption 0 "quorate apply"
+types resume 0 "quorate apply"
 types rollback 0 "quorate rollback"
 run_expect 0 quorate apply -auto-approve
 types rollback 0 "quorate plan -rollback -out=back.plan"
 types rollback 0 "quorate apply back.plan"
 
 declare_that hold_before null
-types drift-in-ci 0 "quorate fmt -check -diff -recursive"
-types drift-in-ci 0 "quorate validate"
-types drift-in-ci 0 "quorate plan -out=pr.plan"
-types drift-in-ci 0 "quorate show -markdown pr.plan"
+types drift 0 "quorate fmt -check -diff -recursive"
+types drift 0 "quorate validate"
+types drift 0 "quorate plan -out=pr.plan"
+types drift 0 "quorate show -markdown pr.plan"
 assert_contains "$OUT" "3.1.20"
-types upgrade-3.1-to-3.2 0 "quorate plan -out=3.2.plan"
-types upgrade-3.1-to-3.2 0 "quorate apply 3.2.plan"
+types upgrade 0 "quorate plan -out=upgrade.plan"
+types upgrade 0 "quorate apply upgrade.plan"
 # Refused, as the page says: the cluster is another one by now.
-types drift-in-ci 1 "quorate apply pr.plan"
+types drift 1 "quorate apply pr.plan"
 
-types drift-in-ci 0 "quorate drift -junit=drift.xml -markdown"
 types drift 0 "quorate drift"
 types drift 0 "quorate drift -markdown -junit=drift.xml >drift.md"
 types drift 0 "quorate drift -prometheus=/var/lib/node_exporter/textfile/quorate.prom"
