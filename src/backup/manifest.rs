@@ -34,6 +34,7 @@ const DIGEST_LINE: u64 = 200;
 
 /// What a backup holds and how that was checked.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Manifest {
     pub format: u32,
     /// That of the run that took it, and the name of its folder.
@@ -63,6 +64,7 @@ pub struct Manifest {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct V3Content {
     pub size: Bytes,
     /// Of the database: what stands at the end of the file.
@@ -74,6 +76,7 @@ pub struct V3Content {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "BackupV2Content"))]
 pub struct V2Content {
     pub size: Bytes,
     /// Of the file.
@@ -86,6 +89,7 @@ pub struct V2Content {
 
 /// One check that was made, and how it came out. A check that fails leaves no backup.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "BackupCheck"))]
 pub struct Check {
     pub what: String,
     pub result: String,

@@ -63,6 +63,7 @@ pub enum Check {
 
 /// How soon somebody should look.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "DriftSeverity"))]
 #[serde(rename_all = "kebab-case")]
 pub enum Severity {
     /// Not as declared; it works.

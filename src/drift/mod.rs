@@ -106,6 +106,7 @@ pub enum RunOutcome {
 
 /// What came of a look.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Drift {
     pub cluster: ClusterName,
     pub declared: Version,
@@ -124,6 +125,7 @@ pub struct Drift {
 
 /// A check that was to be made.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Made {
     pub check: Check,
     /// `None`: of the cluster as a whole.
@@ -133,6 +135,7 @@ pub struct Made {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "outcome", rename_all = "kebab-case")]
 pub enum Outcome {
     Holds,
@@ -147,6 +150,7 @@ pub enum Outcome {
 
 /// Something that is not as it is declared, or not well.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Finding {
     pub check: Check,
     pub severity: Severity,
@@ -163,6 +167,7 @@ pub struct Finding {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct CertificateEnd {
     pub member: MemberName,
     pub option: String,

@@ -13,6 +13,7 @@ use crate::units::{Bytes, ClusterId, ClusterName, MemberId, MemberName, RaftInde
 
 /// A cluster as it is.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Status {
     pub cluster: ClusterName,
     pub declared: Version,
@@ -36,6 +37,7 @@ pub struct Status {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Quorum {
     pub voters: usize,
     /// So many have to answer.
@@ -52,6 +54,7 @@ pub struct Quorum {
 
 /// What a member is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "DriftRole"))]
 #[serde(rename_all = "kebab-case")]
 pub enum Role {
     Leader,
@@ -72,6 +75,7 @@ pub enum Role {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct MemberStatus {
     pub name: MemberName,
     pub address: String,

@@ -147,6 +147,7 @@ pub struct V2Status {
 
 /// What a key space holds: how many keys, and one digest over all of them.
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct KeyDigest {
     pub revision: Option<Revision>,
     pub keys: u64,

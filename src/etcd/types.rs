@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use crate::units::{MemberId, Revision};
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct ListedMember {
     pub id: MemberId,
     /// Empty for a member that was added and has never started.
@@ -27,6 +28,7 @@ impl Alarm {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct HashKv {
     pub revision: Revision,
     pub hash: u32,

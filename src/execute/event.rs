@@ -10,6 +10,7 @@ use crate::plan::model::StepId;
 use crate::units::{Bytes, MemberName};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "event", rename_all = "kebab-case")]
 pub enum Event {
     /// A line of the journal was written.
@@ -57,6 +58,7 @@ impl Event {
 
 /// The first of the lines that say the same: others of its kind differ in times, numbers and ids alone.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct LogLine {
     pub text: String,
     /// So many there were.
@@ -65,6 +67,7 @@ pub struct LogLine {
 
 /// What a member logged while a run worked, and nobody expected; or that nobody knows.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct UnexpectedLines {
     pub member: MemberName,
     pub lines: Vec<LogLine>,
@@ -80,6 +83,7 @@ pub struct UnexpectedLines {
 
 /// A fact of `modules/etcd` that a log line shows.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct KnownCause {
     pub what: String,
     /// What `explain` knows it by.
@@ -88,6 +92,7 @@ pub struct KnownCause {
 
 /// The last seconds of one member.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct MemberStrip {
     pub member: MemberName,
     /// One letter for each `cell_ms`, the newest last; which, is told at the strip of a whole run.

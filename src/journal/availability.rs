@@ -9,6 +9,7 @@ use crate::units::MemberName;
 
 /// How clients were served, during one step or all of a run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Answers {
     /// What was asked.
     pub probe: Probe,
@@ -23,6 +24,7 @@ pub struct Answers {
 
 /// Figures of many tries.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Measured {
     pub tries: u64,
     /// How many of them were not answered; all causes together.
@@ -39,6 +41,7 @@ pub struct Measured {
 
 /// Why tries were not answered.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Causes {
     /// Nothing listens, or the connection broke.
     pub unreachable: u64,
@@ -51,6 +54,7 @@ pub struct Causes {
 /// Answers over time, by member: one letter for each span of `cell_ms`, from the begin of the run on. The worst of the span
 /// counts: `.` answered, `o` after 100 ms or more, `O` after 500 ms or more, `x` not answered, `-` not asked.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Strip {
     pub cell_ms: u64,
     pub members: BTreeMap<MemberName, String>,

@@ -11,6 +11,7 @@ use crate::units::Version;
 
 /// Something that must hold on the old side.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Requirement {
     #[serde(flatten)]
     pub fact: Fact,
@@ -21,6 +22,7 @@ pub struct Requirement {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "KnowledgeSeverity"))]
 #[serde(rename_all = "kebab-case")]
 pub enum Severity {
     /// Shown in the plan.
@@ -30,6 +32,7 @@ pub enum Severity {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "KnowledgeCheck"))]
 #[serde(tag = "check", rename_all = "kebab-case", deny_unknown_fields)]
 pub enum Check {
     /// Every member runs the minor that the rung leaves, or already the target.
@@ -70,6 +73,7 @@ pub enum Check {
 
 /// When a minimum patch matters.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum When {
     Always,
@@ -79,6 +83,7 @@ pub enum When {
 
 /// Something in the data itself that kills or splits members on this rung.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Hazard {
     #[serde(flatten)]
     pub fact: Fact,
@@ -89,6 +94,7 @@ pub struct Hazard {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub enum HazardKind {
     /// A raft snapshot that is newer than what the v3 database has applied: the database was never written since.
@@ -117,6 +123,7 @@ pub enum HazardKind {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub enum Cure {
     /// A put and a delete through the v3 API while all members run the old version.

@@ -11,6 +11,7 @@ use crate::units::Minor;
 
 /// A fact and what it is about.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Explanation<'a> {
     pub kind: FactKind,
     /// The words; an option has none but its advice.
@@ -27,6 +28,7 @@ pub struct Explanation<'a> {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum FactKind {
     Rung,

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 /// The part of a fact that is written for people. `quorate explain NAME` shows it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Fact {
     /// Unique in all the data, and stable: messages, plans and journals refer to it.
     pub name: String,
@@ -23,6 +24,7 @@ pub struct Fact {
 
 /// Where a fact is from: `KIND REFERENCE`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(try_from = "String", into = "String")]
 pub struct Source {
     pub kind: SourceKind,

@@ -12,6 +12,7 @@ use crate::units::{Minor, Version};
 
 /// One option of the etcd server, by its flag name without dashes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Flag {
     pub name: String,
     /// The environment variable that sets it.
@@ -40,6 +41,7 @@ pub struct Flag {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum FlagKind {
     Bool,
@@ -56,6 +58,7 @@ pub enum FlagKind {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct FlagDefault {
     pub versions: Versions,
     pub value: String,
@@ -63,6 +66,7 @@ pub struct FlagDefault {
 
 /// What takes an option's place where it is deprecated or gone.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "KnowledgeReplacement"))]
 #[serde(rename_all = "kebab-case")]
 pub enum Replacement {
     /// The same value under another name.
@@ -83,6 +87,7 @@ pub enum Replacement {
 
 /// How etcd itself made URLs of an option that holds an address.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct UrlOfAddress {
     /// The option that takes the URL.

@@ -22,6 +22,7 @@ pub struct RestoreRule {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum RestoreMeans {
     EtcdctlSnapshotRestore,

@@ -12,6 +12,7 @@ use crate::units::{Minor, Version};
 
 /// The step from one minor to the next. What holds on every rung is in it as well.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "KnowledgeRung"))]
 pub struct Rung {
     /// Its name is `FROM-TO`.
     #[serde(flatten)]
@@ -35,6 +36,7 @@ pub struct Rung {
 
 /// A change that stops nothing and may surprise.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Change {
     #[serde(flatten)]
     pub fact: Fact,
@@ -44,6 +46,7 @@ pub struct Change {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "affects", rename_all = "kebab-case", deny_unknown_fields)]
 pub enum Affected {
     EveryMember {},
@@ -67,6 +70,7 @@ pub enum Affected {
 
 /// One line for those who run the clients.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Advisory {
     #[serde(flatten)]
     pub fact: Fact,
@@ -76,6 +80,7 @@ pub struct Advisory {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum Audience {
     /// Whatever talks to the cluster.
@@ -91,6 +96,7 @@ pub enum Audience {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "KnowledgeProof"))]
 pub struct Proof {
     #[serde(flatten)]
     pub fact: Fact,
@@ -98,6 +104,7 @@ pub struct Proof {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum ProofKind {
     /// Every member's process is the target release.
@@ -118,6 +125,7 @@ pub enum ProofKind {
 
 /// How the rung is undone.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct RollbackRule {
     #[serde(flatten)]
     pub fact: Fact,
@@ -133,6 +141,7 @@ pub struct RollbackRule {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum MixedRollback {
     /// Stop, put the old binary back, start.
@@ -142,6 +151,7 @@ pub enum MixedRollback {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum WayBack {
     /// By the Downgrade API (`downgrade` block of the rung).
@@ -155,6 +165,7 @@ pub enum WayBack {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "old_binary", rename_all = "kebab-case", deny_unknown_fields)]
 pub enum OldBinary {
     /// It starts and serves as if nothing were wrong: only the tool can forbid it.
@@ -165,6 +176,7 @@ pub enum OldBinary {
 
 /// A way down after completion.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Downgrade {
     #[serde(flatten)]
     pub fact: Fact,
@@ -175,6 +187,7 @@ pub struct Downgrade {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "means", rename_all = "kebab-case", deny_unknown_fields)]
 pub enum DowngradeMeans {
     /// validate, enable, wait for cluster and storage version, then the old binaries one by one, leader last.

@@ -20,6 +20,7 @@ use crate::units::{Minor, Version};
 ///
 /// A pre-release counts as the release it leads to: what is said of 3.8 holds for 3.8.0-alpha.0.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(try_from = "String", into = "String")]
 pub struct Versions {
     text: String,

@@ -17,6 +17,7 @@ const MOST_BYTES: usize = 16 * 1024;
 
 /// How a file sets options.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum SettingsKind {
     /// One argument a line: what the `process` runtime starts a member with.
@@ -55,6 +56,7 @@ impl SettingsFile {
 
 /// Some lines in the place of others.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Hunk {
     /// Of the first line that goes, or before which something is put; from 1.
     pub line: u32,
@@ -64,6 +66,7 @@ pub struct Hunk {
 
 /// The change of one file: what it is before, what it is after, and what differs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct FileEdit {
     pub path: String,
     pub kind: SettingsKind,
@@ -74,6 +77,7 @@ pub struct FileEdit {
 
 /// What a member's files are changed to, and what its command line is then.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct SettingsChange {
     pub files: Vec<FileEdit>,
     /// The member's arguments before and after, without the program; secrets are hidden.

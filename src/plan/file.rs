@@ -84,8 +84,10 @@ impl PlanFileError {
     }
 }
 
+/// A saved plan: `plan -out FILE` writes it, and `show`, `graph` and `apply` read it.
 #[derive(Serialize)]
-struct Envelope<'a> {
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct Envelope<'a> {
     r#type: &'static str,
     format: u32,
     /// Of `plan` as it stands in the file. A plan that was edited is refused.

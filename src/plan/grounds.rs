@@ -3,6 +3,7 @@
 use serde::Serialize;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Grounds {
     /// Versions of etcd that it matters for, as facts have them: `3.6+`.
     pub versions: &'static str,

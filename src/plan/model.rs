@@ -33,6 +33,7 @@ pub const PLAN_FORMAT: u32 = 1;
 
 /// What will be done to one cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Plan {
     pub format: u32,
     /// Version of quorate that made it.
@@ -73,6 +74,7 @@ pub struct Plan {
 
 /// A rung as it will be, by what is there now.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Foreseen {
     pub from: Version,
     pub to: Version,
@@ -266,6 +268,7 @@ impl Plan {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum Kind {
     NothingToDo,
@@ -290,6 +293,7 @@ impl Kind {
 
 /// The facts a plan was decided on. Leadership is not among them: it moves.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Basis {
     /// When it was seen: no two saved plans are the same one.
     #[serde(default, skip_serializing_if = "String::is_empty")]
@@ -303,6 +307,7 @@ pub struct Basis {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct MemberBasis {
     pub host: String,
     pub arch: String,
@@ -344,6 +349,7 @@ pub struct MemberBasis {
 
 /// The cluster as it was when the plan was made, for the head of a rendered plan.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Summary {
     pub from: Option<Version>,
     pub to: Version,
@@ -359,6 +365,7 @@ pub struct Summary {
 
 /// A release as it will be used: everything that runs is pinned by its digest.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct ReleasePin {
     pub version: Version,
     pub arch: String,
@@ -372,6 +379,7 @@ pub struct ReleasePin {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct PinnedBinary {
     pub sha256: Sha256,
     pub size: Bytes,
@@ -379,6 +387,7 @@ pub struct PinnedBinary {
 
 /// One rung of the ladder, or the creation of a cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "PlanRung"))]
 pub struct Rung {
     pub from: Option<Minor>,
     pub to: Minor,
@@ -391,6 +400,7 @@ pub struct Rung {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct NoReturn {
     /// The last member that is changed: whichever that is at the time.
     pub before_last_member: bool,
@@ -405,6 +415,7 @@ pub struct NoReturn {
 
 /// Why a run does not stop at the hold.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "type", rename_all = "kebab-case")]
 pub enum GoesOn {
     /// The newest run of this cluster was held before the very member that is left.
@@ -415,10 +426,12 @@ pub enum GoesOn {
 
 /// Steps are numbered from 1 in the order of the plan.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(transparent)]
 pub struct StepId(pub u32);
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Step {
     pub id: StepId,
     pub action: Action,
@@ -434,6 +447,7 @@ pub struct Step {
 
 /// What undoes a step.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "type", rename_all = "kebab-case")]
 pub enum Undo {
     /// Nothing was changed that anybody uses.
@@ -458,6 +472,7 @@ pub enum Undo {
 
 /// How a check before the first step came out.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "PlanCheck"))]
 pub struct Check {
     /// Stable name of the rule.
     pub rule: String,
@@ -466,6 +481,7 @@ pub struct Check {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum CheckOutcome {
     Passed,
@@ -476,6 +492,7 @@ pub enum CheckOutcome {
 
 /// A sentence with the stable name of what it comes from.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Note {
     pub rule: String,
     pub member: Option<MemberName>,
@@ -485,6 +502,7 @@ pub struct Note {
 
 /// Why there is no plan: one of possibly many reasons.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Refusal {
     /// Stable name of the rule.
     pub rule: String,

@@ -37,6 +37,7 @@ const IDENTITY: &[&str] = &[
 
 /// A member that is to be made.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct CreateSpec {
     pub name: MemberName,
     pub runtime: Runtime,
@@ -65,6 +66,7 @@ pub struct CreateSpec {
 
 /// The text of a template, and where it came from.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct UnitTemplate {
     pub name: String,
     pub text: String,

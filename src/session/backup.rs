@@ -17,6 +17,7 @@ use crate::units::{Bytes, ClusterName, MemberName, Revision, Version};
 
 /// One backup as its manifest tells.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct BackupSummary {
     pub id: String,
     pub cluster: ClusterName,

@@ -31,6 +31,7 @@ pub struct ToolSettings {
 
 /// One `cluster` block.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Cluster {
     pub name: ClusterName,
     pub version: Version,
@@ -52,6 +53,7 @@ pub struct Cluster {
 
 /// One `member` block, with what its cluster says for all filled in.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Member {
     pub name: MemberName,
     /// Where the host is reached, and by default where the member listens: an IP address or a host name.
@@ -70,6 +72,7 @@ pub struct Member {
 
 /// How a member's host is reached.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "type", rename_all = "kebab-case")]
 pub enum Connection {
     /// The machine that quorate runs on.
@@ -81,6 +84,7 @@ pub enum Connection {
 
 /// An SSH connection by the system's `ssh`: what `~/.ssh/config` says is honoured.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Ssh {
     /// What `ssh` is told to connect to: the member's address unless `host` says otherwise (an alias of ~/.ssh/config).
     pub destination: String,
@@ -99,6 +103,7 @@ pub struct Ssh {
 
 /// Whether commands run as the user that logged in, or through `sudo -n`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum Become {
     No,
@@ -107,6 +112,7 @@ pub enum Become {
 
 /// How members are run on their hosts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "type", rename_all = "kebab-case")]
 pub enum Runtime {
     Systemd(Systemd),
@@ -114,6 +120,7 @@ pub enum Runtime {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Systemd {
     /// With its `.service`; `etcd.service` unless said otherwise. A member may have its own.
     pub unit: String,
@@ -135,6 +142,7 @@ pub fn store_dir() -> String {
 
 /// Whose the unit file and the flags are.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum Ownership {
     /// Somebody else's: only what is declared is changed (`adopt = true`).
@@ -145,6 +153,7 @@ pub enum Ownership {
 
 /// Plain processes that quorate itself starts and stops, without root.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Process {
     /// One folder a member below it: binary, arguments, log, data. Absolute.
     pub dir: String,
@@ -152,6 +161,7 @@ pub struct Process {
 
 /// Where releases come from.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "type", rename_all = "kebab-case")]
 pub enum ReleaseSource {
     /// `https://github.com/etcd-io/etcd/releases/download/…`
@@ -171,6 +181,7 @@ impl ReleaseSource {
 
 /// A declared source. In `url`, `${version}`, `${arch}` and `${os}` stand for what is wanted.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct UrlSource {
     /// The template text after everything but the three names above was evaluated; the three stand in it as
     /// `{version}`, `{arch}`, `{os}` inside `\u{1}`…`\u{2}` (see [`UrlSource::expand`]).
@@ -278,6 +289,7 @@ fn bracketed(address: &str) -> String {
 
 /// How to talk to etcd: the `client` block.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct ClientAccess {
     pub ca: Option<Pem>,
     pub cert: Option<Pem>,
@@ -290,12 +302,14 @@ pub struct ClientAccess {
 
 /// A user of etcd's own authentication.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct UserLogin {
     pub user: String,
     pub password: Password,
 }
 
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum Password {
     /// The text itself. Never stored or shown: serializing it is an error.
@@ -332,6 +346,7 @@ impl ClientAccess {
 
 /// A certificate or key.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum Pem {
     /// An absolute path on the member's host.
@@ -366,6 +381,7 @@ impl std::fmt::Debug for Pem {
 
 /// The `rollout` block: how careful, and how long each wait may last.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Rollout {
     /// How long all members must stay healthy after each one. 10 s.
     pub soak: Span,
@@ -406,6 +422,7 @@ pub struct Rollout {
 
 /// How it is seen what clients meet while a run works, and what is too much for them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Availability {
     pub probe: Probe,
     /// Tries a second for each member. 5.
@@ -434,6 +451,7 @@ impl Availability {
 
 /// What is asked of every member while a run works.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum Probe {
     /// A read that a majority confirms, of a key that need not be there.
@@ -445,6 +463,7 @@ pub enum Probe {
 
 /// What is done about options that the new version does not accept.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum SettingsPolicy {
     /// They are refused: nothing is changed in what somebody else wrote.
@@ -456,6 +475,7 @@ pub enum SettingsPolicy {
 
 /// What is done about keys of the v2 API before a version that has none.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "SpecV2Content"))]
 #[serde(rename_all = "kebab-case")]
 pub enum V2Content {
     /// The rung is refused.
@@ -474,6 +494,7 @@ impl V2Content {
 
 /// Users, roles and passwords of etcd's authentication during a run.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum Users {
     #[default]
@@ -492,6 +513,7 @@ impl Users {
 
 /// Whether alphas, betas and release candidates may be declared.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum PreReleases {
     #[default]
@@ -509,6 +531,7 @@ impl PreReleases {
 
 /// A switch with a name, where a `bool` would not say what is on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum Toggle {
     On,
@@ -516,6 +539,7 @@ pub enum Toggle {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum HoldPoint {
     /// Right before the step that completes a rung.
@@ -523,6 +547,7 @@ pub enum HoldPoint {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum OnFailure {
     /// A member whose new binary does not come up gets its old one back; then the run halts.
@@ -533,6 +558,7 @@ pub enum OnFailure {
 
 /// The `backup` block.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct BackupPolicy {
     /// A folder on the controller; `backups/` in the state directory unless said otherwise. Absolute.
     pub dir: PathBuf,
@@ -542,6 +568,7 @@ pub struct BackupPolicy {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum Verify {
     /// Restore it, start it in a scratch place, compare what it holds with the live cluster.
@@ -592,6 +619,7 @@ impl std::fmt::Debug for NoticeUrl {
 
 /// The `rollback_points` block: copies of each member's data directory, taken while it is stopped.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct RollbackPoints {
     pub enabled: Toggle,
     /// A data directory larger than this is not copied, and the plan says so. 20 GB.

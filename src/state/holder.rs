@@ -17,6 +17,7 @@ const LONGEST: usize = 4096;
 
 /// One holder of a lock.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Holder {
     pub format: u32,
     pub who: String,

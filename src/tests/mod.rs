@@ -1,3 +1,4 @@
 //! Tests that span several modules.
 
+mod schemas;
 mod stored_formats;

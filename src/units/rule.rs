@@ -4,6 +4,7 @@ use serde::Serialize;
 
 /// A rule or a gate. `quorate explain NAME` shows it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Rule {
     pub name: &'static str,
     pub kind: RuleKind,
@@ -16,6 +17,7 @@ pub struct Rule {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum RuleKind {
     /// Of a plan: it refuses, warns, or is passed.

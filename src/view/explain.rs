@@ -16,6 +16,7 @@ const LABEL: usize = 10;
 
 /// One name.
 #[derive(Debug, Clone, Copy, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum Explained<'a> {
     Rule(&'static Rule),

@@ -20,6 +20,7 @@ use crate::view::records::history::RunRecord;
 use crate::view::records::kept::{CleanReport, KeptBackup, PruneReport, Verified};
 
 #[derive(Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "type", rename_all = "kebab-case")]
 pub(crate) enum Output<'a> {
     /// A plan: `plan`, `show`, `apply`, `rollback`, `restore`.
@@ -176,6 +177,7 @@ impl Output<'_> {
 
 /// Whether the cluster can be checked, compared with the previous check.
 #[derive(Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Reachability {
     AsBefore,
@@ -185,6 +187,7 @@ pub(crate) enum Reachability {
 
 /// A rollback to the members' rollback points.
 #[derive(Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct PointsOption<'a> {
     pub set: &'a PointSet,
     /// How many raft entries would be lost, if known.
@@ -195,6 +198,7 @@ pub(crate) struct PointsOption<'a> {
 
 /// A rollback by restoring a backup.
 #[derive(Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct RestoreOption<'a> {
     pub id: &'a str,
     pub dir: &'a str,
@@ -204,6 +208,7 @@ pub(crate) struct RestoreOption<'a> {
 }
 
 #[derive(Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum LockState {
     Free,
@@ -213,9 +218,11 @@ pub(crate) enum LockState {
 }
 
 #[derive(Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct DiagnosticEntry {
     pub severity: Level,
     /// A rule name for `explain`.
+    #[cfg_attr(test, schemars(with = "String"))]
     pub rule: Option<String>,
     pub summary: String,
     pub help: Option<String>,
@@ -223,6 +230,7 @@ pub(crate) struct DiagnosticEntry {
 }
 
 #[derive(Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Level {
     Error,
@@ -232,18 +240,22 @@ pub(crate) enum Level {
 
 /// A position in the spec. Lines and columns start at 1.
 #[derive(Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct Label {
     pub text: Option<String>,
     /// Absent if the position is unknown, and null if the source has no name.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub file: Option<Option<String>>,
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, schemars(with = "usize"))]
     pub line: Option<usize>,
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, schemars(with = "usize"))]
     pub column: Option<usize>,
 }
 
 #[derive(Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct NameEntry<'a> {
     pub name: &'a str,
     pub what: &'a str,

@@ -6,5 +6,4 @@ mod lines;
 mod links;
 mod pages;
 mod reference;
-mod schema;
 mod specs;

@@ -19,12 +19,12 @@ const MADE: &str = "Made from the code by `QUORATE_WRITE_REFERENCE=1 cargo test 
 
 /// Holds files against what the code says, or writes them.
 #[derive(Default)]
-pub struct Written {
+struct Written {
     outdated: Vec<String>,
 }
 
 impl Written {
-    pub fn file(&mut self, name: &str, text: &str) {
+    fn file(&mut self, name: &str, text: &str) {
         let path = root().join(name);
         if fs::read_to_string(&path).is_ok_and(|there| there == text) {
             return;
@@ -37,7 +37,7 @@ impl Written {
         }
     }
 
-    pub fn check(self) {
+    fn check(self) {
         let how = format!("{WRITE}=1 cargo test --test docs");
         assert!(self.outdated.is_empty(), "not as the code is: {}\nwritten by: {how}", self.outdated.join(", "));
     }

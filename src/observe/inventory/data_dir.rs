@@ -104,6 +104,7 @@ impl DataDirFacts {
 
 /// A copy of a member's data that a run made while the member was stopped.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct RollbackPointFacts {
     pub path: String,
     /// Its copy of a WAL directory outside the data directory.
@@ -164,6 +165,7 @@ pub struct V2Left {
 
 /// Which v2 entries a raft log holds. Each variant includes the ones before it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum V2Entries {
     None,

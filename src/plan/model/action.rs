@@ -12,6 +12,7 @@ use crate::units::{Bytes, MemberName, Minor, Revision, Sha256, Span, Version};
 
 /// What a step does. Closed: the engine matches it exhaustively.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "type", rename_all = "kebab-case")]
 pub enum Action {
     /// Put programs of a release beside what is there, on several hosts at once. Nothing that runs is touched.
@@ -110,6 +111,7 @@ pub enum Action {
 
 /// The binary of one member, which a package has replaced with an older one.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct BinaryRepair {
     pub member: MemberName,
     pub path: String,
@@ -125,6 +127,7 @@ pub struct BinaryRepair {
 
 /// What etcd is told about going down, or was.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct DowngradeOrder {
     /// The minor that the cluster goes down to.
     pub to: Minor,
@@ -138,6 +141,7 @@ pub struct DowngradeOrder {
 pub const FIRST_KEY: &str = "quorate-first-write";
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct FirstWrite {
     /// The hazard of the rung that it clears.
     pub hazard: String,
@@ -148,6 +152,7 @@ pub struct FirstWrite {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct RaftSnapshots {
     /// The hazard of the rung that they clear.
     pub hazard: String,
@@ -167,6 +172,7 @@ pub struct RaftSnapshots {
 
 /// Whether keys of the v2 API may be in the raft snapshots that are taken.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum V2KeysInSnapshot {
     /// The new version ends at its start when it finds some.
@@ -176,6 +182,7 @@ pub enum V2KeysInSnapshot {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum Moment {
     BeforeFirstStop,
@@ -183,6 +190,7 @@ pub enum Moment {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct BackupAction {
     pub member: MemberName,
     pub verify: Verify,
@@ -194,6 +202,7 @@ pub struct BackupAction {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct V3Backup {
     pub not_older_than: Revision,
     /// How the restored copy is compared: the live version has `HashKV`, or all keys are read.
@@ -201,6 +210,7 @@ pub struct V3Backup {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct V2Backup {
     pub data_dir: String,
     pub wal_dir: Option<String>,
@@ -209,6 +219,7 @@ pub struct V2Backup {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct CreateAction {
     pub member: MemberName,
     pub version: Version,

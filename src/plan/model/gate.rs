@@ -7,6 +7,7 @@ use crate::units::{Bytes, MemberName, Minor, RaftIndex, Sha256, Span, Version};
 
 /// Something that must hold. Judged by [`crate::execute`] on fresh observations, by pure functions.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "type", rename_all = "kebab-case")]
 pub enum Gate {
     /// Every member answers, says it is healthy, and no alarm is raised.

@@ -8,6 +8,7 @@ use crate::spec::model::OnFailure;
 use crate::units::{Bytes, MemberName, Sha256, Span, Version};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct MemberAction {
     pub member: MemberName,
     pub role: Role,
@@ -49,6 +50,7 @@ impl MemberAction {
 
 /// As seen when the plan was made; the order among members is decided again by who leads at the time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "PlanRole"))]
 #[serde(rename_all = "kebab-case")]
 pub enum Role {
     Follower,
@@ -57,6 +59,7 @@ pub enum Role {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct BinaryChange {
     /// The path that is started.
     pub path: String,
@@ -70,6 +73,7 @@ pub struct BinaryChange {
 
 /// One effect on a member's host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "type", rename_all = "kebab-case")]
 pub enum Operation {
     /// Where the version can and the member leads at that moment: leadership goes to another healthy voter.
@@ -106,6 +110,7 @@ pub enum Operation {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum HandOver {
     /// `MoveLeader` is called before the stop.

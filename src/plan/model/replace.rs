@@ -23,6 +23,7 @@ pub const REPLACEMENT_FORMAT: u32 = 1;
 
 /// The note beside the data directories while they are replaced.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "PlanReplacement"))]
 pub struct Replacement {
     pub format: u32,
     pub kind: ReplacementKind,
@@ -79,6 +80,7 @@ impl Replacement {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum ReplacementKind {
     Rollback,
@@ -89,6 +91,7 @@ pub enum ReplacementKind {
 
 /// How far it is, as far as all hosts were told.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum ReplacementPhase {
     /// No member may run: some have their new data, some their old.
@@ -101,6 +104,7 @@ pub enum ReplacementPhase {
 
 /// What is replaced on one host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct MemberReplacement {
     pub data_dir: String,
     /// Outside the data directory.
@@ -128,6 +132,7 @@ pub struct MemberReplacement {
 
 /// A copy of a member's data on its host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct DataCopy {
     pub data: String,
     /// Of a WAL directory outside the data directory.
@@ -136,6 +141,7 @@ pub struct DataCopy {
 
 /// One member that is down: other data takes the place of its own, then, perhaps, another binary.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct ReplaceAction {
     pub member: MemberName,
     /// As in [`Replacement::id`].

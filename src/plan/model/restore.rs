@@ -12,6 +12,7 @@ use crate::units::{Bytes, ClusterId, ClusterName, MemberName, Minor, Revision, S
 
 /// The backup that is restored, and what it was found to hold.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct RestoreSource {
     pub id: String,
     /// Its folder on the controller, or the snapshot file.
@@ -39,6 +40,7 @@ pub struct RestoreSource {
 
 /// What a file from `etcdctl snapshot save` records about its origin.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct SnapshotFile {
     /// The version of the data, if the cluster had decided one.
     pub minor: Option<Minor>,
@@ -46,6 +48,7 @@ pub struct SnapshotFile {
 
 /// How it is known what the backup holds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "PlanProof"))]
 #[serde(rename_all = "kebab-case")]
 pub enum Proof {
     /// It was restored and started in a scratch place, with the release that it is restored to.
@@ -55,6 +58,7 @@ pub enum Proof {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct SavedV3 {
     pub size: Bytes,
     /// Without a trial restore, the one that it holds at least.
@@ -74,6 +78,7 @@ pub struct SavedV3 {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct SavedV2 {
     pub size: Bytes,
     pub keys: Option<(u64, Sha256)>,
@@ -98,6 +103,7 @@ impl RestoreSource {
 
 /// Make a data directory for each member out of the backup, beside its own, on all hosts at once.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct RestoreAction {
     /// As in [`super::Replacement::id`]; part of the new cluster's token.
     pub id: Option<String>,
@@ -109,6 +115,7 @@ pub struct RestoreAction {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct RestoreMember {
     pub data_dir: String,
     pub wal_dir: Option<String>,

@@ -31,6 +31,7 @@ pub struct Choices {
 
 /// The points of all members, the longest log first: the order in which they are started.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct PointSet {
     pub version: Version,
     pub members: Vec<(MemberName, RollbackPointFacts)>,

@@ -24,6 +24,7 @@ const MOST_KINDS: usize = 5;
 
 /// A run that has ended, or is under way.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct RunSummary {
     pub run: Option<String>,
     pub cluster: String,
@@ -67,6 +68,7 @@ pub struct RunSummary {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct StepSummary {
     pub step: StepId,
     pub title: String,
@@ -79,6 +81,7 @@ pub struct StepSummary {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct BackupMade {
     pub id: String,
     pub dir: String,
@@ -88,6 +91,7 @@ pub struct BackupMade {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct RollbackPointMade {
     pub member: MemberName,
     pub at: String,
@@ -97,6 +101,7 @@ pub struct RollbackPointMade {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Failure {
     pub step: StepId,
     pub member: Option<MemberName>,

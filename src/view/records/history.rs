@@ -21,6 +21,7 @@ use crate::view::terminal::words::{count, milliseconds};
 
 /// One run in a list.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct RunRecord {
     pub id: String,
     pub cluster: Option<String>,
@@ -44,6 +45,7 @@ pub struct RunRecord {
 
 /// Where it stands.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "state", rename_all = "kebab-case")]
 pub enum RunState {
     Ended {

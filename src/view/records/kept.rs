@@ -16,6 +16,7 @@ const LABEL: usize = 9;
 
 /// A backup in a list.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct KeptBackup {
     #[serde(flatten)]
     pub backup: BackupSummary,
@@ -53,6 +54,7 @@ fn seen(broken: &[String]) -> impl Iterator<Item = String> {
 
 /// A backup that was read again.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Verified {
     pub id: String,
     pub size: Bytes,
@@ -94,6 +96,7 @@ pub fn verified_json(verified: &[Verified]) -> Value {
 
 /// What pruning did, or would do.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct PruneReport {
     pub dry_run: bool,
     pub removed: Vec<BackupSummary>,
@@ -131,6 +134,7 @@ pub fn prune_json(report: &PruneReport) -> Value {
 
 /// One thing that was left on a host or on the controller.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Left {
     /// `this machine`, or `m1 on HOST`.
     pub place: String,
@@ -143,6 +147,7 @@ pub struct Left {
 
 /// What cleaning found, and what came of it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct CleanReport {
     pub dry_run: bool,
     pub found: Vec<Left>,
