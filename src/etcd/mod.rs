@@ -5,6 +5,7 @@
 //! in as arguments. This room never trusts an answer (every body, list and wait is bounded), never retries (but once,
 //! where a member wants a login first), never reaches past the one endpoint, and knows nothing of hosts and nothing of plans.
 
+mod admin;
 mod answers;
 mod bolt;
 mod client;
@@ -39,8 +40,9 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+pub(crate) use admin::EtcdAdmin;
 pub use client::Client;
-pub(crate) use compare::{Comparison, KeyMismatch, compare_copy, compare_members};
+pub(crate) use compare::{Comparison, KeyMismatch, PageMismatch, compare_copy, compare_members};
 pub(crate) use error::shown;
 pub use error::{Denial, EtcdError, NO_TLS, NOT_FOR_LEARNERS};
 pub use login::Login;

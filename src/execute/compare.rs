@@ -9,9 +9,9 @@ use crate::etcd::{Consistency, EtcdError};
 use crate::execute::ExecuteError;
 use crate::execute::compare_keys;
 use crate::execute::effects::{done, skipped};
+use crate::execute::environment::Environment;
 use crate::execute::event::Event;
 use crate::execute::outstanding::Outstanding;
-use crate::execute::world::World;
 use crate::journal::{Detail, EffectResult};
 use crate::knowledge::Feature;
 use crate::observe::inventory::HashKv;
@@ -27,7 +27,7 @@ const MOST_TRIES: u32 = 5;
 const PAUSE: Duration = Duration::from_millis(200);
 
 /// Asks all members at the lowest revision that any of them has.
-pub async fn compare(world: &World, tell: Tell<'_>, plan: &Plan) -> Result<EffectResult, ExecuteError> {
+pub async fn compare(world: &Environment<'_>, tell: Tell<'_>, plan: &Plan) -> Result<EffectResult, ExecuteError> {
     // The data is of an earlier time then, and so are users and passwords.
     let is_put_back = plan.replacement().is_some();
     match compared(world, tell, plan.kind).await {
@@ -38,7 +38,7 @@ pub async fn compare(world: &World, tell: Tell<'_>, plan: &Plan) -> Result<Effec
     }
 }
 
-async fn compared(world: &World, tell: Tell<'_>, kind: Kind) -> Result<EffectResult, ExecuteError> {
+async fn compared(world: &Environment<'_>, tell: Tell<'_>, kind: Kind) -> Result<EffectResult, ExecuteError> {
     let versions = join_all(world.members.values().map(|member| member.client.version())).await;
     let versions = versions.into_iter().map(|version| Ok(version?.server)).collect::<Result<Vec<_>, ExecuteError>>()?;
     let Some(oldest) = versions.iter().min() else {
@@ -61,7 +61,7 @@ async fn compared(world: &World, tell: Tell<'_>, kind: Kind) -> Result<EffectRes
 }
 
 /// Whether all members let their v2 keys be read, and one has some.
-async fn has_v2_keys(world: &World) -> Result<bool, ExecuteError> {
+async fn has_v2_keys(world: &Environment<'_>) -> Result<bool, ExecuteError> {
     let mut keys = 0;
     for member in world.members.values() {
         match member.client.v2_tree(Consistency::Serializable).await {
@@ -73,7 +73,7 @@ async fn has_v2_keys(world: &World) -> Result<bool, ExecuteError> {
 }
 
 /// `None` if a compaction came between the members' answers in every try.
-async fn by_hash(world: &World, tell: Tell<'_>) -> Result<Option<EffectResult>, ExecuteError> {
+async fn by_hash(world: &Environment<'_>, tell: Tell<'_>) -> Result<Option<EffectResult>, ExecuteError> {
     for _ in 0..MOST_TRIES {
         let statuses = join_all(world.members.values().map(|member| member.client.status())).await;
         let mut lowest: Option<Revision> = None;
@@ -95,7 +95,7 @@ async fn by_hash(world: &World, tell: Tell<'_>) -> Result<Option<EffectResult>, 
         if let Some(verdict) = verdict(revision, &hashes) {
             return Ok(Some(verdict));
         }
-        tokio::time::sleep(PAUSE).await;
+        world.clock.sleep(PAUSE).await;
     }
     Ok(None)
 }

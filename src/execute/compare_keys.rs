@@ -4,13 +4,13 @@
 use futures_util::future::join_all;
 
 use crate::backup::v2_compare;
-use crate::etcd::{Client, Comparison, Consistency, EtcdError, KeyDigest, V2Tree, compare_members};
+use crate::etcd::{Comparison, Consistency, EtcdAdmin, EtcdError, KeyDigest, V2Tree};
 use crate::execute::ExecuteError;
 use crate::execute::compare::Tell;
 use crate::execute::effects::{done, skipped};
+use crate::execute::environment::Environment;
 use crate::execute::event::Event;
 use crate::execute::wait::millis;
-use crate::execute::world::World;
 use crate::journal::{Detail, EffectResult, KeysCompared};
 use crate::knowledge::Feature;
 use crate::units::{Bytes, MemberName, Version};
@@ -25,10 +25,14 @@ enum Compared {
 }
 
 /// Reads all keys of all members. `version` is the oldest that one of them runs.
-pub async fn compare(world: &World, (events, step): Tell<'_>, version: &Version) -> Result<EffectResult, ExecuteError> {
+pub async fn compare(
+    world: &Environment<'_>,
+    (events, step): Tell<'_>,
+    version: &Version,
+) -> Result<EffectResult, ExecuteError> {
     let features = world.knowledge.features(version);
-    let members: Vec<(&MemberName, &Client)> =
-        world.members.iter().map(|(name, member)| (name, &member.client)).collect();
+    let members: Vec<(&MemberName, &dyn EtcdAdmin)> =
+        world.members.iter().map(|(name, member)| (name, member.client)).collect();
     let slowest = world.members.values().map(|member| member.client.deadline()).max().unwrap_or_default();
     events(Event::Progress {
         step,
@@ -39,7 +43,7 @@ pub async fn compare(world: &World, (events, step): Tell<'_>, version: &Version)
         bound_ms: None,
         stall_ms: Some(millis(slowest)),
     });
-    let v3 = if features.has(Feature::V3Api) { v3(&members).await? } else { Compared::Nothing };
+    let v3 = if features.has(Feature::V3Api) { v3(world, &members).await? } else { Compared::Nothing };
     let v2 = if features.has(Feature::V2Api) { v2(&members).await? } else { Compared::Nothing };
     let mut differences = Vec::new();
     let mut equal = |compared: Compared| match compared {
@@ -63,7 +67,7 @@ pub async fn compare(world: &World, (events, step): Tell<'_>, version: &Version)
 }
 
 /// At a revision that all of them have: each was asked for a linearizable read since it was the newest.
-async fn v3(members: &[(&MemberName, &Client)]) -> Result<Compared, ExecuteError> {
+async fn v3(world: &Environment<'_>, members: &[(&MemberName, &dyn EtcdAdmin)]) -> Result<Compared, ExecuteError> {
     let Some((_, first)) = members.first() else { return Ok(Compared::Nothing) };
     let revision = first.linearizable_read().await?;
     let each = members.iter().map(async |(name, client)| {
@@ -73,7 +77,7 @@ async fn v3(members: &[(&MemberName, &Client)]) -> Result<Compared, ExecuteError
     let mut digests: Vec<(&MemberName, KeyDigest)> = Vec::new();
     for digest in join_all(each).await {
         match digest {
-            Err(EtcdError::Compacted { .. }) => return v3_page_by_page(members).await,
+            Err(EtcdError::Compacted { .. }) => return v3_page_by_page(world, members).await,
             digest => digests.push(digest?),
         }
     }
@@ -98,10 +102,13 @@ async fn v3(members: &[(&MemberName, &Client)]) -> Result<Compared, ExecuteError
 }
 
 /// For a cluster that compacts faster than its keys can be read at one revision.
-async fn v3_page_by_page(members: &[(&MemberName, &Client)]) -> Result<Compared, ExecuteError> {
-    let Some(((reference, first), others)) = members.split_first() else { return Ok(Compared::Nothing) };
-    let clients: Vec<&Client> = others.iter().map(|(_, client)| *client).collect();
-    Ok(match compare_members(first, &clients).await? {
+async fn v3_page_by_page(
+    world: &Environment<'_>,
+    members: &[(&MemberName, &dyn EtcdAdmin)],
+) -> Result<Compared, ExecuteError> {
+    let Some(((reference, _), others)) = members.split_first() else { return Ok(Compared::Nothing) };
+    let names: Vec<&MemberName> = others.iter().map(|(name, _)| *name).collect();
+    Ok(match world.observer.compare_pages(reference, &names).await? {
         Comparison::Equal(digest) => Compared::Equal(KeysCompared { keys: digest.keys, digest: digest.digest }),
         Comparison::Differs(page) => Compared::Differs(vec![format!(
             "v3 at revision {}: {} differs from {reference} in key {}",
@@ -111,7 +118,7 @@ async fn v3_page_by_page(members: &[(&MemberName, &Client)]) -> Result<Compared,
 }
 
 /// The first member is read before the others and after them; what each of them holds must lie in between.
-async fn v2(members: &[(&MemberName, &Client)]) -> Result<Compared, ExecuteError> {
+async fn v2(members: &[(&MemberName, &dyn EtcdAdmin)]) -> Result<Compared, ExecuteError> {
     let Some(((reference, first), others)) = members.split_first() else { return Ok(Compared::Nothing) };
     let before = match first.v2_tree(Consistency::Linearizable).await {
         Err(EtcdError::V2NotServed { .. }) => return Ok(Compared::Nothing),

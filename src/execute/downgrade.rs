@@ -4,11 +4,11 @@
 //! through one member after the other until one takes it; whichever it is, it goes through raft.
 
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures_util::future::join_all;
 
-use crate::etcd::{Client, EtcdError};
+use crate::etcd::{EtcdAdmin, EtcdError};
 use crate::execute::ExecuteError;
 use crate::execute::effects::{Performer, done, skipped};
 use crate::journal::{Detail, EffectResult};
@@ -45,7 +45,7 @@ pub async fn enable(performer: &Performer<'_>, step: &Step) -> Result<EffectResu
         Some(other) => return Ok(told_elsewhere(other, order)),
         None => {}
     }
-    let begun = Instant::now();
+    let begun = performer.world.clock.stopwatch();
     let mut last: Option<EtcdError> = None;
     for client in callers(performer, &answers) {
         let called = async {
@@ -101,7 +101,7 @@ async fn cancel_at_last(
     to: Minor,
     order: &DowngradeOrder,
 ) -> Result<Result<(), EffectResult>, ExecuteError> {
-    let begun = Instant::now();
+    let begun = performer.world.clock.stopwatch();
     let mut last = None;
     while begun.elapsed() < order.within.duration() {
         let answers = look(performer).await?;
@@ -111,7 +111,7 @@ async fn cancel_at_last(
                 return Ok(Ok(()));
             }
         }
-        tokio::time::sleep(PAUSE).await;
+        performer.world.clock.sleep(PAUSE).await;
     }
     let said = last.map_or_else(|| "etcd answers success".to_owned(), |error| error.to_string());
     let reason = format!(
@@ -172,7 +172,7 @@ fn is_over(answers: &BTreeMap<MemberName, Told>, to: Minor, members: usize) -> b
 }
 
 /// Members that know the call, and whose clusters do.
-fn callers(performer: &Performer<'_>, answers: &BTreeMap<MemberName, Told>) -> Vec<Client> {
+fn callers<'a>(performer: &Performer<'a>, answers: &BTreeMap<MemberName, Told>) -> Vec<&'a dyn EtcdAdmin> {
     let knows = |told: &Told| performer.world.knowledge.features(&told.server).has(Feature::DowngradeApi);
     let mut clients = performer.world.clients();
     answers.iter().filter(|(_, told)| knows(told)).filter_map(|(name, _)| clients.remove(name)).collect()
@@ -180,7 +180,7 @@ fn callers(performer: &Performer<'_>, answers: &BTreeMap<MemberName, Told>) -> V
 
 /// Waits until the members that answer say this, and nothing else.
 async fn shows(performer: &Performer<'_>, wanted: Option<Minor>) -> Result<bool, ExecuteError> {
-    let begun = Instant::now();
+    let begun = performer.world.clock.stopwatch();
     loop {
         let answers = look(performer).await?;
         let tell = |told: &&Told| performer.world.knowledge.features(&told.server).has(Feature::DowngradeApi);
@@ -191,6 +191,6 @@ async fn shows(performer: &Performer<'_>, wanted: Option<Minor>) -> Result<bool,
         if begun.elapsed() > SHOWS_WITHIN {
             return Ok(false);
         }
-        tokio::time::sleep(PAUSE).await;
+        performer.world.clock.sleep(PAUSE).await;
     }
 }

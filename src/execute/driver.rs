@@ -1,24 +1,23 @@
 //! The driver: performs what the engine directs. Thin: journal the intent, act, journal what came of it.
 
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant, SystemTime};
+use std::time::Duration;
 
 use tokio::sync::watch;
 
 use crate::execute::ExecuteError;
-use crate::execute::availability::probe::{Seen, Watcher};
+use crate::execute::availability::probe::Seen;
+use crate::execute::clock::{Clock, Stopwatch};
 use crate::execute::effects::Performer;
 use crate::execute::engine::{Directive, Engine};
+use crate::execute::environment::{AvailabilityProbe, Environment, Events, JournalWriter};
 use crate::execute::event::Event;
 use crate::execute::gates::{Look, judge};
-use crate::execute::locks::Locks;
 use crate::execute::logs::Logs;
 use crate::execute::looks::Looks;
 use crate::execute::wait::{Verdict, Wait, held, is_stale, millis, not_held};
-use crate::execute::world::World;
 use crate::journal::{Effect, EffectResult, Ending, Entry, GateStage};
 use crate::plan::model::{Action, Gate, Kind, Plan, Step, StepId};
-use crate::state::{JournalFile, Run};
 use crate::units::{MemberName, Span};
 
 /// A look at members that takes longer says what is waited for.
@@ -30,50 +29,44 @@ const STALL_PAUSE: Duration = Duration::from_millis(200);
 /// A stop that was asked for: the name of the signal.
 pub type StopSignal = watch::Receiver<Option<String>>;
 
-/// Who runs this, for the journal.
-#[derive(Debug, Clone)]
-pub struct Controller {
-    pub who: String,
-    pub host: String,
+/// The records of one run.
+pub(crate) struct RunRecords<'a> {
+    pub id: &'a str,
+    /// The journal's first entry.
+    pub started: Entry,
+    pub journal: &'a mut dyn JournalWriter,
+    pub watcher: &'a mut dyn AvailabilityProbe,
+    pub events: Events<'a>,
 }
 
-/// Performs a plan to its end, and says how it ended.
-pub async fn execute(
+/// Executes a plan in any environment, and returns its outcome.
+pub(crate) async fn drive(
     plan: &Plan,
-    world: &World,
-    run: &Run,
-    controller: &Controller,
+    world: &Environment<'_>,
+    run: RunRecords<'_>,
     mut stop: StopSignal,
-    events: &(dyn Fn(Event) + Send + Sync),
 ) -> Result<Ending, ExecuteError> {
+    let RunRecords { id, started, journal, watcher, events } = run;
     let mut driver = Driver {
         engine: Engine::new(plan),
         world,
-        locks: &world.locks,
-        journal: run.journal()?,
+        journal,
         looks: Looks::new(world),
-        performer: Performer::new(plan, world, &run.id, events),
-        clock: Instant::now(),
+        performer: Performer::new(plan, world, id, events),
+        clock: world.clock.stopwatch(),
         ready_at: None,
-        watcher: Watcher::begin(plan, world),
+        watcher,
         stall_written: false,
         broken_off: None,
         events,
     };
-    driver.write(Entry::RunStarted {
-        run: run.id.clone(),
-        cluster: plan.cluster.to_string(),
-        plan: plan.digest(),
-        who: controller.who.clone(),
-        controller: controller.host.clone(),
-        pid: std::process::id(),
-    })?;
-    let teller = driver.watcher.teller();
+    driver.write(started)?;
+    let reporting = driver.watcher.report(events);
     // Clients are asked until the very end: the disks are never busier than when the last step is done.
     let performed = tokio::select! {
         biased;
         performed = driver.perform_and_tidy(&mut stop) => performed,
-        never = teller.tell(events) => match never {},
+        never = reporting => match never {},
     };
     let seen = driver.watcher.end(events).await;
     let ending = match performed {
@@ -90,16 +83,15 @@ pub async fn execute(
 
 struct Driver<'a> {
     engine: Engine<'a>,
-    world: &'a World,
-    locks: &'a Locks,
-    journal: JournalFile,
+    world: &'a Environment<'a>,
+    journal: &'a mut dyn JournalWriter,
     looks: Looks<'a>,
     performer: Performer<'a>,
     /// Every reading of time is the span since this.
-    clock: Instant,
+    clock: Stopwatch<'a>,
     /// When the gates before a step were last seen to hold, by both clocks.
-    ready_at: Option<(Instant, SystemTime)>,
-    watcher: Watcher,
+    ready_at: Option<Stopwatch<'a>>,
+    watcher: &'a mut dyn AvailabilityProbe,
     stall_written: bool,
     /// A wait that was left, to write down that an end is asked for.
     broken_off: Option<(StepId, GateStage, Wait)>,
@@ -170,7 +162,7 @@ impl<'a> Driver<'a> {
                 }
                 Directive::Perform { step, effect } => {
                     self.watcher.turn_to(step.id);
-                    if !lock_lost && let Err(reason) = self.locks.check().await {
+                    if !lock_lost && let Err(reason) = self.world.observer.check_locks().await {
                         lock_lost = true;
                         self.write(Entry::LockLost { reason })?;
                         continue;
@@ -183,7 +175,7 @@ impl<'a> Driver<'a> {
                         continue;
                     }
                     self.write(Entry::Intent { step: step.id, effect: effect.clone() })?;
-                    let begun = Instant::now();
+                    let begun = self.world.clock.stopwatch();
                     let result = self.perform(step, &effect, stop, &mut stop_written).await;
                     self.write(Entry::Outcome { step: step.id, effect, result, took_ms: millis(begun.elapsed()) })?;
                 }
@@ -200,14 +192,14 @@ impl<'a> Driver<'a> {
         stop: &mut StopSignal,
         stop_written: &mut bool,
     ) -> EffectResult {
-        let Self { performer, looks, journal, engine, events, watcher, stall_written, .. } = self;
+        let Self { world, performer, looks, journal, engine, events, watcher, stall_written, .. } = self;
         let mut performing = std::pin::pin!(performer.perform(step, effect, looks));
         loop {
             let entry = tokio::select! {
                 biased;
                 result = &mut performing => return result,
                 signal = asked_for(stop), if !*stop_written => Entry::StopRequested { signal },
-                entry = until_stalled(watcher), if !*stall_written => entry,
+                entry = until_stalled(&**watcher, world.clock), if !*stall_written => entry,
             };
             // Where it cannot be written now, that is told after the effect, which is not left half done for it.
             let Ok(line) = journal.append(entry) else { return performing.await };
@@ -225,7 +217,7 @@ impl<'a> Driver<'a> {
 
     /// Clients had to wait longer than the spec bears.
     fn write_stall(&mut self) -> Result<(), ExecuteError> {
-        match stall(&self.watcher).filter(|_| !self.stall_written) {
+        match stall(self.watcher).filter(|_| !self.stall_written) {
             Some(entry) => {
                 self.stall_written = true;
                 self.write(entry)
@@ -268,7 +260,7 @@ impl<'a> Driver<'a> {
     /// still meanwhile.
     fn look_is_too_old(&self) -> bool {
         self.engine.is_before_a_stop()
-            && self.ready_at.is_some_and(|(at, wall)| is_stale(at.elapsed(), wall.elapsed().unwrap_or_default()))
+            && self.ready_at.is_some_and(|at| is_stale(at.elapsed(), at.wall_elapsed().unwrap_or_default()))
     }
 
     fn write(&mut self, entry: Entry) -> Result<(), ExecuteError> {
@@ -299,28 +291,33 @@ impl<'a> Driver<'a> {
         let mut logs: Option<Logs> = None;
         loop {
             let ask_health = wait.asks_health(self.clock.elapsed());
-            let looked_at = (Instant::now(), SystemTime::now());
+            let looked_at = self.world.clock.stopwatch();
             // The gates before a step are often those after the one before.
             let first = ask_health && stage == GateStage::Before;
             let silent = self.looks.silent();
             let (began, bound) = (self.clock.elapsed(), wait.bound());
             let looks = &mut self.looks;
             let looking = async { if first { looks.fresh(true).await } else { looks.look(gates, ask_health).await } };
-            let look = told_while_long(looking, || {
-                let (for_what, bound) = match silent.now() {
-                    Some((member, within)) => (format!("the host of {member} to answer"), wait.elapsed(began) + within),
-                    None if wait.has_told() => return,
-                    None => ("the members' answers".to_owned(), bound),
-                };
-                (self.events)(Event::Waiting {
-                    step: step.id,
-                    for_what: vec![for_what],
-                    waited_ms: millis(wait.elapsed(self.clock.elapsed())),
-                    bound_ms: millis(bound),
-                    soaking: false,
-                });
-            })
-            .await;
+            let look = self
+                .world
+                .clock
+                .report_while(LONG_LOOK, looking, || {
+                    let (for_what, bound) = match silent.now() {
+                        Some((member, within)) => {
+                            (format!("the host of {member} to answer"), wait.elapsed(began) + within)
+                        }
+                        None if wait.has_told() => return,
+                        None => ("the members' answers".to_owned(), bound),
+                    };
+                    (self.events)(Event::Waiting {
+                        step: step.id,
+                        for_what: vec![for_what],
+                        waited_ms: millis(wait.elapsed(self.clock.elapsed())),
+                        bound_ms: millis(bound),
+                        soaking: false,
+                    });
+                })
+                .await;
             let now = self.clock.elapsed();
             let judgement = judge(gates, &look, wait.steady(now));
             let soaking = judgement.soaking;
@@ -361,14 +358,15 @@ impl<'a> Driver<'a> {
             }
             let pause = wait.pause();
             if stop_known {
-                tokio::time::sleep(pause).await;
+                self.world.clock.sleep(pause).await;
             } else {
                 tokio::select! {
-                    () = tokio::time::sleep(pause) => {}
+                    biased;
                     _ = stop.changed() => {
                         self.broken_off = Some((step.id, stage, wait));
                         return None;
                     }
+                    () = self.world.clock.sleep(pause) => {}
                 }
             }
         }
@@ -384,50 +382,16 @@ async fn asked_for(stop: &mut StopSignal) -> String {
 }
 
 /// What is written of a stall that was longer than the spec bears.
-fn stall(watcher: &Watcher) -> Option<Entry> {
+fn stall(watcher: &dyn AvailabilityProbe) -> Option<Entry> {
     let (stalled, longest, bound) = watcher.stalled()?;
     Some(Entry::StallTooLong { step: stalled.step, stalled_ms: millis(longest), bound_ms: millis(bound) })
 }
 
-async fn until_stalled(watcher: &Watcher) -> Entry {
+async fn until_stalled(watcher: &dyn AvailabilityProbe, clock: &dyn Clock) -> Entry {
     loop {
         if let Some(entry) = stall(watcher) {
             return entry;
         }
-        tokio::time::sleep(STALL_PAUSE).await;
-    }
-}
-
-/// Who does not answer keeps a look busy until the time for that is over: `tell` is called again and again where that takes long.
-async fn told_while_long<Looked>(looking: impl Future<Output = Looked>, mut tell: impl FnMut()) -> Looked {
-    let mut looking = std::pin::pin!(looking);
-    loop {
-        if let Ok(seen) = tokio::time::timeout(LONG_LOOK, looking.as_mut()).await {
-            return seen;
-        }
-        tell();
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[tokio::test]
-    async fn a_long_look_is_told_while_it_lasts() {
-        let (told, is_told_twice) = tokio::sync::oneshot::channel();
-        let (mut times, mut told) = (0, Some(told));
-        let tell = || {
-            times += 1;
-            if times == 2 {
-                told.take().unwrap().send(()).unwrap();
-            }
-        };
-        told_while_long(is_told_twice, tell).await.unwrap();
-    }
-
-    #[tokio::test]
-    async fn a_short_look_is_not_told() {
-        told_while_long(std::future::ready(()), || panic!("told")).await;
+        clock.sleep(STALL_PAUSE).await;
     }
 }

@@ -1,6 +1,6 @@
 //! The first write through the v3 API: one key is put and deleted again, and every member has applied that.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures_util::future::try_join_all;
 
@@ -17,7 +17,7 @@ pub async fn write(performer: &Performer<'_>, step: &Step) -> Result<EffectResul
     let Action::FirstWrite(wanted) = &step.action else {
         return Err(ExecuteError::WrongStep { step: step.id });
     };
-    let begun = Instant::now();
+    let begun = performer.world.clock.stopwatch();
     // Through one member after the other, so that one which fails is not asked alone.
     let mut error = None;
     for through in wanted.members.iter().cycle() {
@@ -28,7 +28,7 @@ pub async fn write(performer: &Performer<'_>, step: &Step) -> Result<EffectResul
         if begun.elapsed() > wanted.within.duration() {
             break;
         }
-        tokio::time::sleep(PAUSE).await;
+        performer.world.clock.sleep(PAUSE).await;
     }
     Err(error.unwrap_or(ExecuteError::WrongStep { step: step.id }))
 }
@@ -38,7 +38,7 @@ async fn write_through(
     through: &MemberName,
     members: &[MemberName],
 ) -> Result<Revision, ExecuteError> {
-    let client = &performer.world.member(through)?.client;
+    let client = performer.world.member(through)?.client;
     client.put(FIRST_KEY.as_bytes(), b"").await?;
     let revision = client.delete(FIRST_KEY.as_bytes()).await?;
     // A linearizable read is answered once the member has applied what was written before.

@@ -4,13 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::join_all;
 
+use crate::execute::environment::Environment;
 use crate::execute::event::{Event, KnownCause, LogLine, UnexpectedLines};
 use crate::execute::gates::Look;
-use crate::execute::world::World;
 use crate::knowledge::{Knowledge, LogVerdict};
 use crate::observe::inventory::{ListedMember, Seen};
 use crate::plan::model::{Plan, StepId};
-use crate::runtime::{LOG_DEADLINE, LogCursor, log_cursor, log_lines_since};
+use crate::runtime::{LOG_DEADLINE, LogCursor};
 use crate::units::MemberName;
 
 /// Most lines of one member that are read at the end of a run, and most that are shown.
@@ -29,12 +29,12 @@ pub struct Logs {
 
 impl Logs {
     /// Remembers where the logs end now, if that was not done yet.
-    pub async fn mark(&mut self, world: &World) {
+    pub async fn mark(&mut self, world: &Environment<'_>) {
         if self.cursors.is_some() {
             return;
         }
         let each = world.members.iter().filter(|(_, member)| member.facts.is_some());
-        let each = each.map(async |(name, member)| (name, log_cursor(&member.host, &member.site).await));
+        let each = each.map(async |(name, member)| (name, member.runtime.log_cursor().await));
         // A log that cannot be read is no reason not to upgrade.
         let each = join_all(each).await.into_iter();
         self.cursors =
@@ -45,7 +45,7 @@ impl Logs {
         self.started.insert(member.clone());
     }
 
-    pub async fn tell_unexpected(&self, world: &World, plan: &Plan, events: &(dyn Fn(Event) + Send + Sync)) {
+    pub async fn tell_unexpected(&self, world: &Environment<'_>, plan: &Plan, events: &(dyn Fn(Event) + Send + Sync)) {
         let each =
             self.cursors.iter().flatten().map(async |(name, cursor)| (name, self.read(world, name, cursor).await));
         events(Event::takes_time(StepId(0), "reading what the members have logged", Some(LOG_DEADLINE)));
@@ -58,7 +58,7 @@ impl Logs {
                     let unexpected: Vec<String> =
                         lines.into_iter().filter(|line| is_unexpected(world, plan, line)).collect();
                     if !unexpected.is_empty() {
-                        let causes = known_causes(&world.knowledge, plan, &unexpected);
+                        let causes = known_causes(world.knowledge, plan, &unexpected);
                         let mut kinds = alike(unexpected);
                         let others = kinds.split_off(kinds.len().min(MOST_SHOWN));
                         told(kinds, others.iter().map(|line| line.times).sum(), None, causes);
@@ -71,13 +71,13 @@ impl Logs {
 
     async fn read(
         &self,
-        world: &World,
+        world: &Environment<'_>,
         name: &MemberName,
         cursor: &Result<LogCursor, String>,
     ) -> Result<Vec<String>, String> {
         let cursor = cursor.as_ref().map_err(Clone::clone)?;
         let member = world.member(name).map_err(|error| error.to_string())?;
-        let read = log_lines_since(&member.host, &member.site, cursor, MOST_READ).await;
+        let read = member.runtime.log_lines_since(cursor, MOST_READ).await;
         let lines = read.map_err(|error| error.to_string())?.lines;
         if lines.is_empty() && self.started.contains(name) {
             return Err(
@@ -94,12 +94,12 @@ const VERSION_NOT_TOLD: &str = "peer-version-not-reached";
 impl Logs {
     /// Why the cluster version does not move, by the log of who decides it since the mark: one sentence for each member
     /// that does not answer on its peer URL.
-    pub async fn versions_not_told(&self, world: &World, look: &Look) -> Vec<String> {
+    pub async fn versions_not_told(&self, world: &Environment<'_>, look: &Look) -> Vec<String> {
         let Some(leader) = look.leader() else { return Vec::new() };
         let Some(Ok(cursor)) = self.cursors.as_ref().and_then(|cursors| cursors.get(leader)) else { return Vec::new() };
         let Ok(member) = world.member(leader) else { return Vec::new() };
         // A log that cannot be read leaves the question open, as it was.
-        let Ok(read) = log_lines_since(&member.host, &member.site, cursor, MOST_READ).await else { return Vec::new() };
+        let Ok(read) = member.runtime.log_lines_since(cursor, MOST_READ).await else { return Vec::new() };
         let Some(facts) = look.members.get(leader).and_then(Seen::known) else { return Vec::new() };
         let is_one = |line: &&String| {
             let verdict = world.knowledge.classify_log_line(&facts.server_version, line);
@@ -164,7 +164,7 @@ fn known_causes(knowledge: &Knowledge, plan: &Plan, lines: &[String]) -> Vec<Kno
 }
 
 /// A line is expected when it is so for the version before or after.
-fn is_unexpected(world: &World, plan: &Plan, line: &str) -> bool {
+fn is_unexpected(world: &Environment<'_>, plan: &Plan, line: &str) -> bool {
     let versions = plan.summary.from.iter().chain(std::iter::once(&plan.summary.to));
     let mut verdicts = versions.map(|version| world.knowledge.classify_log_line(version, line));
     verdicts.all(|verdict| matches!(verdict, LogVerdict::Unexpected(_) | LogVerdict::Trouble(_)))

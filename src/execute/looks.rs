@@ -2,14 +2,15 @@
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::{Duration, Instant, SystemTime};
+use std::time::Duration;
 
+use crate::execute::clock::Stopwatch;
+use crate::execute::environment::{Environment, MemberHandle};
 use crate::execute::gates::Look;
-use crate::execute::world::{MemberWorld, World};
+use crate::observe::QuickOptions;
 use crate::observe::inventory::Seen;
-use crate::observe::{QuickOptions, quick};
 use crate::plan::model::Gate;
-use crate::runtime::{Digest, MemberNow, Started, is_running};
+use crate::runtime::{Digest, MemberNow, Started};
 use crate::spec::model::Toggle;
 use crate::units::{MemberName, RaftIndex, Sha256, Version};
 
@@ -24,17 +25,17 @@ const PROCESS_EVERY: Duration = Duration::from_millis(300);
 const FRESH: Duration = Duration::from_millis(150);
 
 /// When the last look was taken, by both clocks: one stands still while the controller sleeps.
-struct Taken {
-    began: (Instant, SystemTime),
-    ended: (Instant, SystemTime),
+struct Taken<'a> {
+    began: Stopwatch<'a>,
+    ended: Stopwatch<'a>,
     asked_health: bool,
 }
 
-impl Taken {
+impl Taken<'_> {
     /// A look that took longer than it may is one during which the controller stood still.
     fn is_fresh(&self) -> bool {
-        let younger = |(at, wall): (Instant, SystemTime), bound: Duration| {
-            at.elapsed() < bound && wall.elapsed().is_ok_and(|age| age < bound)
+        let younger = |at: Stopwatch<'_>, bound: Duration| {
+            at.elapsed() < bound && at.wall_elapsed().is_some_and(|age| age < bound)
         };
         younger(self.ended, FRESH) && younger(self.began, LOOK_DEADLINE + FRESH)
     }
@@ -56,21 +57,21 @@ impl Silent {
 
 /// Takes looks, and remembers between them what need not be asked again.
 pub struct Looks<'a> {
-    world: &'a World,
+    world: &'a Environment<'a>,
     versions: BTreeMap<MemberName, Version>,
     health: BTreeMap<MemberName, Option<String>>,
     running: BTreeMap<MemberName, Sha256>,
     /// Digests of the files that members are started from, where we put them there ourselves.
     files: BTreeMap<MemberName, Sha256>,
-    asked: BTreeMap<MemberName, Instant>,
+    asked: BTreeMap<MemberName, Stopwatch<'a>>,
     silent: Silent,
     last: Look,
     /// `None` once something was done since.
-    taken: Option<Taken>,
+    taken: Option<Taken<'a>>,
 }
 
 impl<'a> Looks<'a> {
-    pub fn new(world: &'a World) -> Self {
+    pub fn new(world: &'a Environment<'a>) -> Self {
         Self {
             world,
             versions: BTreeMap::new(),
@@ -134,14 +135,14 @@ impl<'a> Looks<'a> {
 
     /// One fresh look at all members.
     pub async fn look(&mut self, gates: &[Gate], ask_health: bool) -> Look {
-        let began = (Instant::now(), SystemTime::now());
+        let began = self.world.clock.stopwatch();
         let options = QuickOptions {
-            knowledge: &self.world.knowledge,
+            knowledge: self.world.knowledge,
             health: if ask_health { Toggle::On } else { Toggle::Off },
             deadline: LOOK_DEADLINE,
             last_versions: &self.versions,
         };
-        let answers = quick(&self.world.clients(), &options).await;
+        let answers = self.world.observer.observe(&options).await;
         let mut look = Look::default();
         for (name, mut seen) in answers {
             self.remember(&name, &mut seen, ask_health);
@@ -150,7 +151,7 @@ impl<'a> Looks<'a> {
         self.look_at_processes(gates, &mut look).await;
         look.running = self.running.clone();
         self.last = look.clone();
-        let ended = (Instant::now(), SystemTime::now());
+        let ended = self.world.clock.stopwatch();
         self.taken = Some(Taken { began, ended, asked_health: ask_health });
         look
     }
@@ -189,7 +190,7 @@ impl<'a> Looks<'a> {
             if self.asked.get(member).is_some_and(|at| at.elapsed() < PROCESS_EVERY) {
                 continue;
             }
-            self.asked.insert(member.clone(), Instant::now());
+            self.asked.insert(member.clone(), self.world.clock.stopwatch());
             let Ok(world) = self.world.member(member) else { continue };
             self.silent.set(Some((member.clone(), world.host.answers_within())));
             let process = self.running_digest(member, world).await;
@@ -209,10 +210,10 @@ impl<'a> Looks<'a> {
 
     /// What a process runs. To read all of its program costs a tenth of a second: where it runs the very file that we
     /// made sure of, and that file was not replaced since it started, its digest is known.
-    async fn running_digest(&self, member: &MemberName, world: &MemberWorld) -> Process {
+    async fn running_digest(&self, member: &MemberName, world: &MemberHandle<'_>) -> Process {
         let known = self.files.get(member).copied();
         let wanted = if known.is_some() { Digest::Skip } else { Digest::Compute };
-        let now = match is_running(&world.host, &world.site, wanted).await {
+        let now = match world.runtime.is_running(wanted).await {
             Ok(MemberNow::Running(now)) => now,
             Ok(MemberNow::Stopped { .. }) => return Process::Gone,
             // The host does not answer: whether the process is there is not known.
@@ -227,7 +228,7 @@ impl<'a> Looks<'a> {
         if let Some(digest) = now.exe_sha256 {
             return Process::Runs(digest);
         }
-        match is_running(&world.host, &world.site, Digest::Compute).await {
+        match world.runtime.is_running(Digest::Compute).await {
             Ok(MemberNow::Running(now)) => now.exe_sha256.map_or(Process::NotKnown, Process::Runs),
             Ok(MemberNow::Stopped { .. }) => Process::Gone,
             Err(_) => Process::NotKnown,

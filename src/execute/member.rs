@@ -1,29 +1,25 @@
 //! What is done to one member in its turn: keep, hand over, stop, copy, swap, start.
 
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures_util::future::join_all;
 
 use crate::execute::ExecuteError;
 use crate::execute::effects::{Performer, done, skipped};
+use crate::execute::environment::MemberHandle;
 use crate::execute::gates::{Look, QUORUM_LAG, runs_older};
 use crate::execute::looks::Looks;
 use crate::execute::outstanding::Outstanding;
 use crate::execute::settings;
-use crate::execute::world::MemberWorld;
 use crate::journal::{Detail, EffectResult};
 use crate::observe::settings::SettingsChange;
 use crate::plan::model::{Action, BinaryChange, HandOver, MemberAction, Operation, Step, StepId};
 use crate::runtime::{
-    COPY_DEADLINE, CopyRequest, Death, Digest, Keep, MemberNow, PreparedSwap, Room, Service, StartOutcome, StopOutcome,
-    Swap, SwapState, commit_swap, copy_data_dir, is_running, keep_binary, prepare_swap, start, stop, swap_binary,
+    COPY_DEADLINE, CopyRequest, Death, Digest, Keep, MemberNow, PreparedSwap, Room, StartOutcome, StopOutcome, Swap,
+    SwapState,
 };
-use crate::state::timestamp;
 use crate::units::{Bytes, MemberId, MemberName, Span, Version};
-
-/// How long a plain process is watched after its start; a unit of Type=notify says by itself when it serves.
-pub(super) const START_WATCH: Duration = Duration::from_millis(60);
 
 /// For leadership to move, once it was asked for.
 pub const HAND_OVER_BOUND: Duration = Duration::from_secs(10);
@@ -38,7 +34,7 @@ pub fn copy_bound(size: Bytes) -> Duration {
 }
 
 /// Keeps the old binaries and lays the new ones beside them, on all members at once.
-pub async fn prepare(performer: &mut Performer<'_>, step: &Step) -> Result<EffectResult, ExecuteError> {
+pub(super) async fn prepare(performer: &mut Performer<'_>, step: &Step) -> Result<EffectResult, ExecuteError> {
     let Action::Prepare { members } = &step.action else {
         return Err(ExecuteError::WrongStep { step: step.id });
     };
@@ -108,34 +104,34 @@ async fn prepare_one(
     }
     let old = change.binary.old_sha256.ok_or_else(|| ExecuteError::OldBinaryGone { member: change.member.clone() })?;
     let store = performer.world.cluster.runtime.store();
-    let file = member.facts.as_ref().map(|facts| &facts.binary);
+    let file = member.facts.map(|facts| &facts.binary);
     if file.is_some_and(|file| file.sha256 == Some(old)) {
         let print = file.and_then(|file| file.print.as_deref());
         let staged = performer.staged.get(&(change.member.clone(), change.to.clone()));
         let swap = Swap::to_staged(&change.binary.path, &change.binary.staged, old, change.binary.new_sha256)
             .knowing(print, staged.map(String::as_str));
         let keep = Keep { store: &store, version: change.from };
-        let prepared = prepare_swap(&member.host, &swap, Some(&keep)).await?;
+        let prepared = member.runtime.installer().prepare_swap(&swap, Some(&keep)).await?;
         if let Some(kept) = prepared.kept.clone() {
             return Ok((kept, Some(prepared)));
         }
     }
     // The file was replaced under a running member: the old binary is only left in the process.
     let source = running_file(performer, change.member).await?;
-    let kept = keep_binary(&member.host, &source, old, &store, change.from).await?;
+    let kept = member.runtime.installer().keep_binary(&source, old, &store, change.from).await?;
     Ok((kept.path, None))
 }
 
 async fn running_file(performer: &Performer<'_>, name: &MemberName) -> Result<String, ExecuteError> {
     let member = performer.world.member(name)?;
-    match is_running(&member.host, &member.site, Digest::Skip).await? {
+    match member.runtime.is_running(Digest::Skip).await? {
         MemberNow::Running(now) => Ok(format!("/proc/{}/exe", now.pid)),
         MemberNow::Stopped { .. } => Err(ExecuteError::OldBinaryGone { member: name.clone() }),
     }
 }
 
 /// Moves leadership away, where the version can and the member leads at this moment.
-pub async fn hand_over(
+pub(super) async fn hand_over(
     performer: &Performer<'_>,
     action: &MemberAction,
     how: HandOver,
@@ -149,7 +145,7 @@ pub async fn hand_over(
             HandOver::None | HandOver::MoveLeader => "this version cannot hand leadership over: an election follows",
         }));
     }
-    let begun = Instant::now();
+    let begun = performer.world.clock.stopwatch();
     let mut pause = Duration::from_millis(5);
     let mut asked: Option<MemberName> = None;
     while begun.elapsed() < HAND_OVER_BOUND {
@@ -168,7 +164,7 @@ pub async fn hand_over(
             // Asked, and it leads still; or nobody is seen to lead, which may be this member itself.
             _ => {}
         }
-        tokio::time::sleep(pause).await;
+        performer.world.clock.sleep(pause).await;
         pause = (pause * 2).min(Duration::from_millis(200));
     }
     let (member, waited) = (action.member.clone(), HAND_OVER_BOUND);
@@ -193,7 +189,7 @@ fn heir(action: &MemberAction, look: &Look, looks: &Looks<'_>) -> Result<(Member
 }
 
 /// Stops it with SIGTERM. Our own connections to it are closed first.
-pub async fn stop_member(
+pub(super) async fn stop_member(
     performer: &mut Performer<'_>,
     action: &MemberAction,
     timeout: Span,
@@ -215,10 +211,10 @@ pub async fn stop_member(
     }
     let away = member.let_go().await;
     looks.forget(&action.member);
-    performer.stopped_at.insert(action.member.clone(), timestamp());
+    performer.stopped_at.insert(action.member.clone(), performer.timestamp());
     let copies = action.operations.iter().any(|operation| matches!(operation, Operation::CopyDataDir { .. }));
     let room = if copies { Room::ForCopy } else { Room::ForStart };
-    let stopped = stop(&member.host, &member.site, timeout.duration(), room).await;
+    let stopped = member.runtime.stop(timeout.duration(), room).await;
     drop(away);
     match stopped? {
         StopOutcome::Stopped { took, exit } => {
@@ -271,8 +267,8 @@ pub fn runs_another(action: &MemberAction, runs: &Version) -> Option<EffectResul
 
 /// Whether somebody else, or a reboot, has done it since the plan was made: the process is of the new binary, and so is the
 /// file that it is started from.
-async fn runs_what_is_declared(member: &MemberWorld, action: &MemberAction) -> Result<bool, ExecuteError> {
-    let MemberNow::Running(now) = is_running(&member.host, &member.site, Digest::Compute).await? else {
+async fn runs_what_is_declared(member: &MemberHandle<'_>, action: &MemberAction) -> Result<bool, ExecuteError> {
+    let MemberNow::Running(now) = member.runtime.is_running(Digest::Compute).await? else {
         return Ok(false);
     };
     let is_its_file = now.exe == action.binary.path && !now.exe_replaced;
@@ -280,7 +276,7 @@ async fn runs_what_is_declared(member: &MemberWorld, action: &MemberAction) -> R
 }
 
 /// The rollback point.
-pub async fn copy_data(
+pub(super) async fn copy_data(
     performer: &mut Performer<'_>,
     step: StepId,
     action: &MemberAction,
@@ -299,29 +295,29 @@ pub async fn copy_data(
         member_id: basis.members.get(&action.member).and_then(|member| member.member_id),
         listed: basis.member_list.iter().map(|listed| listed.id).collect(),
         peer_urls: listed.map(|listed| listed.peer_urls.clone()).unwrap_or_default(),
-        taken_at: performer.stopped_at.get(&action.member).cloned().unwrap_or_else(timestamp),
+        taken_at: performer.stopped_at.get(&action.member).cloned().unwrap_or_else(|| performer.timestamp()),
     };
     let bound = copy_bound(size);
     let progress = performer.copy_progress(step, &action.member, "copying its data", size, bound);
-    let point = copy_data_dir(&member.host, &member.site, &request, bound, &progress).await?;
+    let point = member.host.copy_data_dir(member.site, &request, bound, &progress).await?;
     let detail = Detail::RollbackPoint { path: point.path.clone(), size: point.size, raft_index: request.raft_index };
     performer.keep_unflushed(&action.member, point);
     Ok(done(detail))
 }
 
 /// The new binary in place of the old one: one rename.
-pub async fn swap(
+pub(super) async fn swap(
     performer: &mut Performer<'_>,
     action: &MemberAction,
     looks: &mut Looks<'_>,
 ) -> Result<EffectResult, ExecuteError> {
     let member = performer.world.member(&action.member)?;
     let state = match performer.prepared.remove(&action.member) {
-        Some(prepared) => commit_swap(&member.host, &prepared).await?,
+        Some(prepared) => member.runtime.installer().commit_swap(&prepared).await?,
         None => {
             let old = action.binary.old_sha256.unwrap_or(action.binary.new_sha256);
             let swap = Swap::to_staged(&action.binary.path, &action.binary.staged, old, action.binary.new_sha256);
-            swap_binary(&member.host, &swap).await?.0
+            member.runtime.installer().swap_binary(&swap).await?
         }
     };
     looks.note_file(&action.member, action.binary.new_sha256);
@@ -335,7 +331,7 @@ pub async fn swap(
 }
 
 /// Starts it, and notices at once if it dies.
-pub async fn start_member(
+pub(super) async fn start_member(
     performer: &Performer<'_>,
     action: &MemberAction,
     timeout: Span,
@@ -343,11 +339,8 @@ pub async fn start_member(
 ) -> Result<EffectResult, ExecuteError> {
     let member = performer.world.member(&action.member)?;
     looks.forget(&action.member);
-    let watch = match member.site.service {
-        Service::Systemd { .. } => timeout.duration(),
-        Service::Process { .. } => START_WATCH,
-    };
-    match start(&member.host, &member.site, watch).await? {
+    let watch = member.runtime.start_watch(timeout.duration());
+    match member.runtime.start(watch).await? {
         StartOutcome::Running(started) => {
             // No wait brings such a process to what lies at its path now.
             if started.exe_replaced {

@@ -7,16 +7,19 @@
 
 pub mod availability;
 mod by_hand;
+pub(crate) mod clock;
 mod compare;
 mod compare_keys;
 mod downgrade;
-mod driver;
+pub(crate) mod driver;
 mod effects;
 pub mod engine;
+pub(crate) mod environment;
 mod error;
 pub mod event;
 mod first_write;
 pub mod gates;
+mod live;
 pub mod locks;
 mod logs;
 mod looks;
@@ -37,6 +40,7 @@ pub mod wait;
 pub mod world;
 
 pub use crate::journal;
-pub use driver::{Controller, StopSignal, execute};
+pub use driver::StopSignal;
 pub use effects::NONE_CAME_UP;
 pub use error::ExecuteError;
+pub use live::{Controller, execute};

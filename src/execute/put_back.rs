@@ -1,19 +1,17 @@
 //! A member that did not come up gets back the binary and the files that it had.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use crate::execute::ExecuteError;
 use crate::execute::effects::{Performer, skipped};
 use crate::execute::gates::no_way_back;
 use crate::execute::looks::Looks;
-use crate::execute::member::{START_WATCH, runs_another, start_member};
+use crate::execute::member::{runs_another, start_member};
 use crate::execute::readd;
 use crate::execute::settings;
 use crate::journal::EffectResult;
 use crate::plan::model::MemberAction;
-use crate::runtime::{
-    Digest, MemberNow, Room, Service, StopOutcome, SwapBack, find_kept, is_running, start, stop, swap_back,
-};
+use crate::runtime::{Digest, MemberNow, Room, StopOutcome, SwapBack};
 use crate::units::{Hinted, MemberName};
 
 /// The old binary again, running: whatever the failed attempt left.
@@ -29,7 +27,7 @@ pub async fn put_back(
     let old = action.binary.old_sha256.ok_or_else(|| ExecuteError::OldBinaryGone { member: action.member.clone() })?;
     let runs = looks.version(&action.member).cloned();
     looks.forget(&action.member);
-    if let MemberNow::Running(now) = is_running(&member.host, &member.site, Digest::Compute).await?
+    if let MemberNow::Running(now) = member.runtime.is_running(Digest::Compute).await?
         && now.exe_sha256 == Some(old)
     {
         // Started by a reboot in the moment before the swap: its file is the new one already.
@@ -50,7 +48,7 @@ pub async fn put_back(
     }
     stop_to_put_back(performer, &action.member).await?;
     // Asked only now: without this member the cluster version cannot move any more.
-    if let Some(error) = refuses_old(action, looks).await {
+    if let Some(error) = refuses_old(performer, action, looks).await {
         let ready = performer.world.cluster.rollout.ready_timeout;
         start_member(performer, action, ready, looks).await?;
         return Err(error);
@@ -77,9 +75,7 @@ pub async fn put_back(
 /// Somebody else started the member: what systemd had stopped with it is down still.
 async fn bring_along(performer: &Performer<'_>, name: &MemberName) {
     let Ok(member) = performer.world.member(name) else { return };
-    if let Service::Systemd { .. } = member.site.service
-        && let Err(error) = start(&member.host, &member.site, START_WATCH).await
-    {
+    if let Err(error) = member.runtime.start_dependents().await {
         performer.notice(format!(
             "services that were stopped with {name} may be down still: {error}",
             error = error.with_inline_hints()
@@ -92,7 +88,7 @@ async fn stop_to_put_back(performer: &Performer<'_>, name: &MemberName) -> Resul
     let member = performer.world.member(name)?;
     let away = member.let_go().await;
     let timeout = performer.world.cluster.rollout.stop_timeout;
-    let stopped = stop(&member.host, &member.site, timeout.duration(), Room::Whatever).await;
+    let stopped = member.runtime.stop(timeout.duration(), Room::Whatever).await;
     drop(away);
     match stopped? {
         StopOutcome::StillAlive { pid, waited, suspended } => {
@@ -122,12 +118,12 @@ const LEADER_PATIENCE: Duration = Duration::from_secs(10);
 const LEADER_PAUSE: Duration = Duration::from_millis(200);
 
 /// Why the old binary would not stay up, or could not be relied on to.
-async fn refuses_old(action: &MemberAction, looks: &mut Looks<'_>) -> Option<ExecuteError> {
-    let begun = Instant::now();
+async fn refuses_old(performer: &Performer<'_>, action: &MemberAction, looks: &mut Looks<'_>) -> Option<ExecuteError> {
+    let begun = performer.world.clock.stopwatch();
     loop {
         match no_way_back(action, &looks.look(&[], false).await) {
             Some(ExecuteError::WayBackNotKnown { .. }) if begun.elapsed() < LEADER_PATIENCE => {
-                tokio::time::sleep(LEADER_PAUSE).await;
+                performer.world.clock.sleep(LEADER_PAUSE).await;
             }
             refused => return refused,
         }
@@ -161,13 +157,16 @@ pub(super) async fn put_binary_back(
     performer.prepared.remove(&action.member);
     performer.taken.remove(&action.member);
     let store = performer.world.cluster.runtime.store();
-    let kept = find_kept(&member.host, old, &store, &action.from)
+    let kept = member
+        .runtime
+        .installer()
+        .find_kept(old, &store, &action.from)
         .await?
         .ok_or_else(|| ExecuteError::OldBinaryGone { member: action.member.clone() })?;
     let back = SwapBack {
         path: action.binary.path.clone(),
         kept,
-        old_target: member.facts.as_ref().and_then(|facts| facts.binary.link_target.clone()),
+        old_target: member.facts.and_then(|facts| facts.binary.link_target.clone()),
         old,
         new: action.binary.new_sha256,
     };
@@ -177,7 +176,7 @@ pub(super) async fn put_binary_back(
     if files_first {
         settings::put_back(performer, action).await?;
     }
-    swap_back(&member.host, &back).await?;
+    member.runtime.installer().swap_back(&back).await?;
     if !files_first {
         settings::put_back(performer, action).await?;
     }

@@ -1,28 +1,24 @@
 //! Clears raft logs of entries that a new version cannot replay: sends raft no-ops until each affected member has taken a
 //! snapshot that covers its current log. No data changes, and no member restarts.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures_util::future::{join_all, try_join_all};
-use futures_util::stream::{self, StreamExt as _};
 
 use crate::etcd::EtcdError;
 use crate::execute::ExecuteError;
+use crate::execute::clock::Stopwatch;
 use crate::execute::effects::{Performer, done, skipped};
 use crate::execute::event::Event;
 use crate::execute::wait::millis;
 use crate::journal::{Detail, EffectResult};
 use crate::observe::inventory::V2Entries;
-use crate::observe::wal::{self, WalTail};
+use crate::observe::wal::WalTail;
 use crate::plan::checks::advice;
 use crate::plan::model::{Action, RaftSnapshots, Step, V2KeysInSnapshot};
 use crate::plan::steps::raft_snapshots::{MOST_NO_OPS, until_next};
-use crate::runtime::newest_raft_snapshot;
 use crate::spec::model::Cluster;
 use crate::units::{Bytes, MemberName, RaftIndex};
-
-/// No-ops that are under way at a time: clients go on beside them.
-const AT_A_TIME: usize = 32;
 
 /// So many are sent between two looks at the members.
 const BATCH: u64 = 1_000;
@@ -67,8 +63,8 @@ pub async fn take(performer: &Performer<'_>, step: &Step) -> Result<EffectResult
     let Action::TakeRaftSnapshots(wanted) = &step.action else {
         return Err(ExecuteError::WrongStep { step: step.id });
     };
-    let begun = Instant::now();
-    let mut due_since: Option<Instant> = None;
+    let begun = performer.world.clock.stopwatch();
+    let mut due_since: Option<Stopwatch<'_>> = None;
     let (mut sent, mut failures) = (0_u64, 0_u32);
     let mut start: Option<RaftIndex> = None;
     let mut clean: Option<Vec<MemberName>> = None;
@@ -83,14 +79,14 @@ pub async fn take(performer: &Performer<'_>, step: &Step) -> Result<EffectResult
     };
     loop {
         let no_answer = || waits("an answer of each member: one of them is slow, or hangs".to_owned());
-        let members = match told_while_it_lasts(look(performer, wanted), no_answer).await {
+        let members = match performer.world.clock.report_while(TELL_EVERY, look(performer, wanted), no_answer).await {
             Ok(members) => members,
             Err(error) => {
                 failures += 1;
                 if failures >= MOST_FAILURES {
                     return Err(error);
                 }
-                tokio::time::sleep(PAUSE).await;
+                performer.world.clock.sleep(PAUSE).await;
                 continue;
             }
         };
@@ -99,7 +95,13 @@ pub async fn take(performer: &Performer<'_>, step: &Step) -> Result<EffectResult
             Some(clean) => clean,
             None => {
                 let reading = || waits("the WAL of each member to be read".to_owned());
-                clean.insert(told_while_it_lasts(clean_members(performer, &members, wanted.accepted), reading).await)
+                clean.insert(
+                    performer
+                        .world
+                        .clock
+                        .report_while(TELL_EVERY, clean_members(performer, &members, wanted.accepted), reading)
+                        .await,
+                )
             }
         };
         if clean.len() == members.len() {
@@ -135,23 +137,27 @@ pub async fn take(performer: &Performer<'_>, step: &Step) -> Result<EffectResult
         let slowest = members.iter().map(|one| one.applied).min().unwrap_or_default();
         let farthest = members.iter().map(|one| one.applied).max().unwrap_or_default();
         if farthest.0.saturating_sub(slowest.0) > FARTHEST_BEHIND {
-            tokio::time::sleep(PAUSE).await;
+            performer.world.clock.sleep(PAUSE).await;
             continue;
         }
         if needed == 0 {
             // Its moment has come; the file is being written, or nothing is.
-            let since = *due_since.get_or_insert_with(Instant::now);
+            let since = *due_since.get_or_insert_with(|| performer.world.clock.stopwatch());
             if since.elapsed() > WRITE_BOUND {
                 let why = format!("{WRITE_BOUND:?} after its log had grown by its snapshot-count");
                 return Ok(not_taken(&names, start, &why));
             }
-            tokio::time::sleep(PAUSE).await;
+            performer.world.clock.sleep(PAUSE).await;
         } else {
             due_since = None;
         }
         // One whose snapshot is due looks whether it is when it applies an entry.
         let batch = needed.clamp(LEAST_BATCH, BATCH);
-        let (acknowledged, error) = told_while_it_lasts(send(performer, batch, failures), || waits(progress())).await;
+        let (acknowledged, error) = performer
+            .world
+            .clock
+            .report_while(TELL_EVERY, send(performer, batch, failures), || waits(progress()))
+            .await;
         sent += acknowledged;
         match error {
             None => failures = 0,
@@ -160,7 +166,7 @@ pub async fn take(performer: &Performer<'_>, step: &Step) -> Result<EffectResult
                 if failures >= MOST_FAILURES {
                     return Err(error.into());
                 }
-                tokio::time::sleep(PAUSE).await;
+                performer.world.clock.sleep(PAUSE).await;
             }
             Some(_) => {}
         }
@@ -181,20 +187,9 @@ async fn clean_members(
             snapshot: progress.newest,
             applied: progress.applied,
         };
-        (wal::v2_entries(&member.host, &tail, MAX_WAL_READ).await? <= accepted).then(|| progress.name.clone())
+        (member.host.wal_v2_entries(&tail, MAX_WAL_READ).await? <= accepted).then(|| progress.name.clone())
     });
     join_all(each).await.into_iter().flatten().collect()
-}
-
-/// Whoever watches sees the time go on, also where a member hangs.
-async fn told_while_it_lasts<T>(work: impl Future<Output = T>, tell: impl Fn()) -> T {
-    let mut work = std::pin::pin!(work);
-    loop {
-        match tokio::time::timeout(TELL_EVERY, &mut work).await {
-            Ok(done) => return done,
-            Err(_) => tell(),
-        }
-    }
 }
 
 fn not_taken(names: &[&str], start: RaftIndex, when: &str) -> EffectResult {
@@ -236,7 +231,7 @@ fn holds_v2_keys(names: &[String], cluster: &Cluster) -> EffectResult {
 async fn look(performer: &Performer<'_>, wanted: &RaftSnapshots) -> Result<Vec<Progress>, ExecuteError> {
     try_join_all(wanted.members.iter().map(async |(name, count)| {
         let member = performer.world.member(name)?;
-        let newest = newest_raft_snapshot(&member.host, &member.site).await?;
+        let newest = member.host.newest_raft_snapshot(member.site).await?;
         let status = member.client.status().await?;
         let applied = status.raft_applied_index.unwrap_or(status.raft_index);
         // One that the member was sent is there before the member has it in its database.
@@ -257,8 +252,5 @@ async fn look(performer: &Performer<'_>, wanted: &RaftSnapshots) -> Result<Vec<P
 async fn send(performer: &Performer<'_>, batch: u64, shift: u32) -> (u64, Option<EtcdError>) {
     let clients: Vec<_> = performer.world.clients().into_values().collect();
     let Some(client) = clients.get(shift as usize % clients.len().max(1)) else { return (0, None) };
-    let results: Vec<Result<(), EtcdError>> =
-        stream::iter(0..batch).map(|_| client.raft_noop()).buffer_unordered(AT_A_TIME).collect().await;
-    let (good, bad): (Vec<_>, Vec<_>) = results.into_iter().partition(Result::is_ok);
-    (good.len() as u64, bad.into_iter().find_map(Result::err))
+    client.raft_noops(batch).await
 }

@@ -2,24 +2,21 @@
 //! Each part looks at what is there first and can be run again, whatever an earlier run left. Two rules keep the cluster whole:
 //! nobody is taken off the list unless all others are well, and no empty member is started under an id that has run before.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use crate::etcd::Client;
+use crate::etcd::EtcdAdmin;
 use crate::execute::ExecuteError;
 use crate::execute::effects::{Performer, done, skipped};
+use crate::execute::environment::MemberHandle;
 use crate::execute::gates::{Look, judge};
 use crate::execute::looks::Looks;
-use crate::execute::member::{START_WATCH, obituary};
+use crate::execute::member::obituary;
 use crate::execute::put_back::put_binary_back;
-use crate::execute::world::MemberWorld;
 use crate::journal::{Detail, EffectResult};
 use crate::knowledge::{self, Flag, Knowledge};
 use crate::observe::inventory::ListedMember;
 use crate::plan::model::{Gate, MemberAction, MemberReplacement, Replacement};
-use crate::runtime::{
-    DataPaths, InPlace, Service, StartOutcome, end_joining, look_at_data, mark_replacement, set_data_aside,
-    start_joining, unmark_replacement,
-};
+use crate::runtime::{DataPaths, InPlace, StartOutcome};
 use crate::units::{Hinted, MemberId, MemberName, Span};
 
 /// For a change of the list to be asked for, and to be seen on every other member: an election may come between.
@@ -55,12 +52,12 @@ impl<'a> Readding<'a> {
         self.note.id.as_deref().unwrap_or(performer.run)
     }
 
-    fn host<'w>(&self, performer: &Performer<'w>) -> Result<&'w MemberWorld, ExecuteError> {
+    fn host<'w>(&self, performer: &Performer<'w>) -> Result<&'w MemberHandle<'w>, ExecuteError> {
         performer.world.member(self.name)
     }
 
     async fn in_place(&self, performer: &Performer<'_>) -> Result<InPlace, ExecuteError> {
-        Ok(look_at_data(&self.host(performer)?.host, self.paths(), self.id(performer)).await?)
+        Ok(self.host(performer)?.host.look_at_data(self.paths(), self.id(performer)).await?)
     }
 
     /// As each other member that answers lists it: under the id that it had, or at its peer URLs.
@@ -73,10 +70,10 @@ impl<'a> Readding<'a> {
     }
 
     /// Who is asked to change the list: the leader, which need not pass it on.
-    fn peer<'w>(&self, performer: &Performer<'w>, look: &Look) -> Option<&'w Client> {
+    fn peer<'w>(&self, performer: &Performer<'w>, look: &Look) -> Option<&'w dyn EtcdAdmin> {
         let leader = look.leader_of_others(self.name);
         let first = || look.answering().map(|(name, _)| name).find(|name| *name != self.name);
-        Some(&performer.world.member(leader.or_else(first)?).ok()?.client)
+        Some(performer.world.member(leader.or_else(first)?).ok()?.client)
     }
 }
 
@@ -100,7 +97,7 @@ pub async fn leave(
         return Ok(skipped("it is not in the list of members any more"));
     };
     let is_listed = |look: &Look| ids(&readding, look).iter().any(|listed| gone.contains(&listed.id));
-    let begun = Instant::now();
+    let begun = performer.world.clock.stopwatch();
     let mut look = first;
     let mut said = None;
     while is_listed(&look) {
@@ -110,10 +107,10 @@ pub async fn leave(
         if let Some(client) = readding.peer(performer, &look) {
             for id in &gone {
                 // A leader that has just gone answers with an error, and does it all the same: the list tells.
-                said = client.v2_remove_member(*id).await.err().map(|error| error.advised().pack());
+                said = client.remove_member(*id).await.err().map(|error| error.advised().pack());
             }
         }
-        tokio::time::sleep(LIST_PAUSE).await;
+        performer.world.clock.sleep(LIST_PAUSE).await;
         look = looks.look(&[], false).await;
     }
     Ok(done(Detail::LeftCluster { id }))
@@ -135,7 +132,7 @@ pub async fn join(
 ) -> Result<EffectResult, ExecuteError> {
     let readding = Readding::of(action)?;
     others_well(performer, &readding, looks).await?;
-    let begun = Instant::now();
+    let begun = performer.world.clock.stopwatch();
     let (mut said, mut asked) = (None, false);
     loop {
         let look = looks.look(&[], false).await;
@@ -153,11 +150,8 @@ pub async fn join(
             [] => {
                 if let Some(client) = readding.peer(performer, &look) {
                     asked = true;
-                    said = client
-                        .v2_add_member(&readding.before.peer_urls)
-                        .await
-                        .err()
-                        .map(|error| error.advised().pack());
+                    said =
+                        client.add_member(&readding.before.peer_urls).await.err().map(|error| error.advised().pack());
                 }
             }
             // Some have not heard of it yet; or of its leaving.
@@ -166,15 +160,15 @@ pub async fn join(
         if begun.elapsed() > LIST_BOUND {
             return Err(ExecuteError::NotListed { member: action.member.clone(), waited: LIST_BOUND, said });
         }
-        tokio::time::sleep(LIST_PAUSE).await;
+        performer.world.clock.sleep(LIST_PAUSE).await;
     }
 }
 
 /// What it had goes aside. Under the id that it has now it has never run: whatever lies there is of another one.
 pub async fn set_aside(performer: &Performer<'_>, action: &MemberAction) -> Result<EffectResult, ExecuteError> {
     let readding = Readding::of(action)?;
-    let host = &readding.host(performer)?.host;
-    match set_data_aside(host, readding.paths(), readding.id(performer)).await? {
+    let host = readding.host(performer)?.host;
+    match host.set_data_aside(readding.paths(), readding.id(performer)).await? {
         Some(aside) => Ok(done(Detail::Replaced { aside })),
         None => Ok(skipped("there is nothing to set aside")),
     }
@@ -193,12 +187,9 @@ pub async fn start(
     let mut result = skipped("it runs, as a new member");
     if !has_joined(&readding, &look) {
         looks.forget(&action.member);
-        let more = arguments(&readding, &look, &performer.world.knowledge);
-        let watch = match member.site.service {
-            Service::Systemd { .. } => timeout.duration(),
-            Service::Process { .. } => START_WATCH,
-        };
-        let pid = match start_joining(&member.host, &member.site, &more, watch).await? {
+        let more = arguments(&readding, &look, performer.world.knowledge);
+        let watch = member.runtime.start_watch(timeout.duration());
+        let pid = match member.runtime.start_joining(&more, watch).await? {
             StartOutcome::Running(started) => {
                 looks.note_started(&action.member, &started);
                 started.pid
@@ -206,7 +197,7 @@ pub async fn start(
             StartOutcome::Died(death) => return Ok(EffectResult::failed(&obituary(&action.member, &death), death.log)),
         };
         result = done(Detail::Started { pid });
-        let begun = Instant::now();
+        let begun = performer.world.clock.stopwatch();
         let runs = [runs_old(&readding, timeout)?];
         loop {
             look = looks.look(&runs, false).await;
@@ -216,11 +207,11 @@ pub async fn start(
             if look.dead.contains(readding.name) || begun.elapsed() > timeout.duration() {
                 return Err(ExecuteError::NotJoined { member: action.member.clone(), waited: begun.elapsed() });
             }
-            tokio::time::sleep(LIST_PAUSE).await;
+            performer.world.clock.sleep(LIST_PAUSE).await;
         }
     }
-    end_joining(&member.host, &member.site).await?;
-    unmark_replacement(&member.host, readding.paths()).await?;
+    member.runtime.end_joining().await?;
+    member.host.unmark_replacement(readding.paths()).await?;
     Ok(result)
 }
 
@@ -271,7 +262,7 @@ fn gets_an_address_back(place: &MemberReplacement, knowledge: &Knowledge) -> boo
 async fn mark(performer: &Performer<'_>, readding: &Readding<'_>) -> Result<(), ExecuteError> {
     let note = Replacement { id: Some(readding.id(performer).to_owned()), ..readding.note.clone() };
     let text = serde_json::to_string(&note).map_err(|error| ExecuteError::Note { reason: error.to_string() })?;
-    mark_replacement(&readding.host(performer)?.host, readding.paths(), &text).await?;
+    readding.host(performer)?.host.mark_replacement(readding.paths(), &text).await?;
     Ok(())
 }
 
@@ -285,7 +276,7 @@ async fn others_well(
     let within = performer.world.cluster.rollout.gate_timeout;
     let members = performer.world.members.keys().filter(|name| *name != readding.name).cloned().collect();
     let gates = [Gate::Serving { members, within }];
-    let begun = Instant::now();
+    let begun = performer.world.clock.stopwatch();
     loop {
         let look = looks.look(&[], true).await;
         let judgement = judge(&gates, &look, Duration::ZERO);
@@ -300,7 +291,7 @@ async fn others_well(
             let (member, reasons) = (readding.name.clone(), judgement.waiting.join("; "));
             return Err(ExecuteError::OthersUnwell { member, reasons, waited: begun.elapsed() });
         }
-        tokio::time::sleep(LIST_PAUSE).await;
+        performer.world.clock.sleep(LIST_PAUSE).await;
     }
 }
 
@@ -351,5 +342,5 @@ pub async fn may_go_on(action: &MemberAction, looks: &mut Looks<'_>) -> Result<b
 /// The note goes where nothing was begun.
 pub async fn forget(performer: &Performer<'_>, action: &MemberAction) -> Result<(), ExecuteError> {
     let readding = Readding::of(action)?;
-    Ok(unmark_replacement(&readding.host(performer)?.host, readding.paths()).await?)
+    Ok(readding.host(performer)?.host.unmark_replacement(readding.paths()).await?)
 }

@@ -5,7 +5,7 @@ use crate::execute::effects::{Performer, done, skipped};
 use crate::execute::looks::Looks;
 use crate::journal::{Detail, EffectResult};
 use crate::plan::model::{Action, BinaryRepair, Step};
-use crate::runtime::{Digest, MemberNow, Room, StopOutcome, Swap, SwapState, is_running, stop, swap_binary};
+use crate::runtime::{Digest, MemberNow, Room, StopOutcome, Swap, SwapState};
 
 pub async fn repair_binary(
     performer: &Performer<'_>,
@@ -19,7 +19,7 @@ pub async fn repair_binary(
         end_crash_loop(performer, repair).await?;
     }
     let swap = Swap::to_staged(&repair.path, &repair.staged, repair.old_sha256, repair.new_sha256);
-    let (state, _) = swap_binary(&performer.world.member(&repair.member)?.host, &swap).await?;
+    let state = performer.world.member(&repair.member)?.runtime.installer().swap_binary(&swap).await?;
     looks.note_file(&repair.member, repair.new_sha256);
     Ok(match state {
         SwapState::Swapped => done(Detail::Swapped { path: repair.path.clone(), version: repair.to.clone() }),
@@ -31,13 +31,13 @@ pub async fn repair_binary(
 /// serve. A process of any other binary may be serving, and is left alone.
 async fn end_crash_loop(performer: &Performer<'_>, repair: &BinaryRepair) -> Result<(), ExecuteError> {
     let member = performer.world.member(&repair.member)?;
-    if let MemberNow::Running(now) = is_running(&member.host, &member.site, Digest::Compute).await?
+    if let MemberNow::Running(now) = member.runtime.is_running(Digest::Compute).await?
         && now.exe_sha256.is_some_and(|digest| digest != repair.old_sha256)
     {
         return Ok(());
     }
     let timeout = performer.world.cluster.rollout.stop_timeout.duration();
-    match stop(&member.host, &member.site, timeout, Room::Whatever).await? {
+    match member.runtime.stop(timeout, Room::Whatever).await? {
         StopOutcome::StillAlive { pid, waited, suspended } => {
             Err(ExecuteError::WouldNotStop { member: repair.member.clone(), pid, waited, suspended })
         }

@@ -1,24 +1,21 @@
 //! A whole cluster down at once, by a person's wish: stop all, replace the data of each, bring them up again. Each effect
 //! can be run again, whatever an earlier run left.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures_util::future::join_all;
 
 use crate::execute::ExecuteError;
 use crate::execute::effects::{Performer, done, skipped};
 use crate::execute::looks::Looks;
-use crate::execute::member::{START_WATCH, copy_bound};
+use crate::execute::member::copy_bound;
 use crate::execute::settings;
 use crate::journal::{Detail, EffectResult};
 use crate::plan::model::{
     Action, Gate, MemberReplacement, Plan, ReplaceAction, Replacement, ReplacementPhase, Step, StepId,
 };
 use crate::plan::rules::PlanRule;
-use crate::runtime::{
-    DataPaths, Digest, Laid, MemberNow, Room, StopOutcome, Swap, SwapState, commit_swap, give_up_points, is_running,
-    lay_ready, mark_replacement, replace_data, start, stop, swap_binary, unmark_replacement,
-};
+use crate::runtime::{DataPaths, Digest, Laid, MemberNow, Room, START_WATCH, StopOutcome, Swap, SwapState};
 use crate::units::{Bytes, Hinted, MemberName, Span};
 
 /// Copies of the rollback points, on all hosts at once, while the members run.
@@ -46,10 +43,10 @@ async fn lay_one_ready(
 ) -> Result<Option<Laid>, ExecuteError> {
     let Some(point) = &replacement.copy_of else { return Ok(None) };
     let point = DataPaths { data: &point.data, wal: point.wal.as_deref() };
-    let host = &performer.world.member(name)?.host;
+    let host = performer.world.member(name)?.host;
     let bound = copy_bound(replacement.size);
     let progress = performer.copy_progress(step, name, "copying its rollback point", replacement.size, bound);
-    Ok(Some(lay_ready(host, paths(replacement), id, point, bound, &progress).await?))
+    Ok(Some(host.lay_ready(paths(replacement), id, point, bound, &progress).await?))
 }
 
 /// How long a leader is given to notice that its peers are gone: one that believes them connected tries for seven seconds to
@@ -79,7 +76,7 @@ pub async fn stop_all(
         performer.world.member(name)?.client.close().await;
         looks.forget(name);
     }
-    let begun = Instant::now();
+    let begun = performer.world.clock.stopwatch();
     let (last, first): (Vec<_>, Vec<_>) = members.iter().partition(|name| leader.as_ref() == Some(*name));
     let mut outcomes: Vec<(&MemberName, Result<StopOutcome, ExecuteError>)> = Vec::new();
     let is_stopped = |outcome: &Result<StopOutcome, ExecuteError>| {
@@ -90,7 +87,7 @@ pub async fn stop_all(
             break;
         }
         if !outcomes.is_empty() {
-            tokio::time::sleep(PEERS_MISSED).await;
+            performer.world.clock.sleep(PEERS_MISSED).await;
         }
         outcomes
             .extend(join_all(wave.iter().map(async |name| (*name, stop_one(performer, name, *timeout).await))).await);
@@ -117,10 +114,7 @@ pub async fn stop_all(
 async fn running(performer: &Performer<'_>, members: &[MemberName]) -> Result<usize, ExecuteError> {
     let each = members.iter().map(async |name| {
         let member = performer.world.member(name)?;
-        Ok::<_, ExecuteError>(matches!(
-            is_running(&member.host, &member.site, Digest::Skip).await?,
-            MemberNow::Running(_)
-        ))
+        Ok::<_, ExecuteError>(matches!(member.runtime.is_running(Digest::Skip).await?, MemberNow::Running(_)))
     });
     let each: Vec<bool> = join_all(each).await.into_iter().collect::<Result<_, _>>()?;
     Ok(each.into_iter().filter(|runs| *runs).count())
@@ -143,14 +137,14 @@ pub fn came_up_since(plan: &Plan, running: usize) -> Option<String> {
 async fn stop_one(performer: &Performer<'_>, name: &MemberName, timeout: Span) -> Result<StopOutcome, ExecuteError> {
     let member = performer.world.member(name)?;
     // On a disk that has filled up since the data was laid ready it would not come up again, with any data.
-    Ok(stop(&member.host, &member.site, timeout.duration(), Room::ForStart).await?)
+    Ok(member.runtime.stop(timeout.duration(), Room::ForStart).await?)
 }
 
 /// What came of it, one sentence each.
 async fn start_again(performer: &Performer<'_>, stopped: &[&MemberName]) -> Vec<String> {
     let each = stopped.iter().map(async |name| {
         let started = match performer.world.member(name) {
-            Ok(member) => start(&member.host, &member.site, START_WATCH).await.map_err(ExecuteError::from),
+            Ok(member) => member.runtime.start(START_WATCH).await.map_err(ExecuteError::from),
             Err(error) => Err(error),
         };
         match started {
@@ -186,7 +180,7 @@ async fn too_early(
     let mut found = Vec::new();
     for name in not_to_run_yet(step, replacement) {
         let member = performer.world.member(name)?;
-        if let MemberNow::Running(now) = is_running(&member.host, &member.site, Digest::Skip).await? {
+        if let MemberNow::Running(now) = member.runtime.is_running(Digest::Skip).await? {
             found.push(runs_too_early(name, now.pid));
         }
     }
@@ -211,8 +205,8 @@ pub async fn mark(performer: &Performer<'_>, step: &Step) -> Result<EffectResult
         |name: &MemberName| performer.plan.basis.members.get(name).is_some_and(|seen| seen.replacing_sha256.is_none());
     let to_tell = replacement.members.iter().filter(|(name, _)| !(only_ends && had_none(name)));
     let each = to_tell.map(async |(name, member)| {
-        let host = &performer.world.member(name)?.host;
-        Ok::<_, ExecuteError>(mark_replacement(host, paths(member), &note).await?)
+        let host = performer.world.member(name)?.host;
+        Ok::<_, ExecuteError>(host.mark_replacement(paths(member), &note).await?)
     });
     for marked in join_all(each).await {
         marked?;
@@ -224,9 +218,9 @@ pub async fn mark(performer: &Performer<'_>, step: &Step) -> Result<EffectResult
 pub async fn replace(performer: &Performer<'_>, step: &Step) -> Result<EffectResult, ExecuteError> {
     let action = action_of(step)?;
     let id = id_of(performer, action.id.as_deref());
-    let host = &performer.world.member(&action.member)?.host;
-    give_up_points(host, id, &action.replacement.given_up).await?;
-    let replaced = replace_data(host, paths(&action.replacement), id).await?;
+    let host = performer.world.member(&action.member)?.host;
+    host.give_up_points(id, &action.replacement.given_up).await?;
+    let replaced = host.replace_data(paths(&action.replacement), id).await?;
     if replaced.replaced {
         return Ok(done(Detail::Replaced { aside: replaced.aside }));
     }
@@ -246,13 +240,13 @@ pub async fn replace_binary(
     let Some(binary) = &action.replacement.binary else {
         return Ok(skipped("it is in place already"));
     };
-    let host = &performer.world.member(&action.member)?.host;
+    let installer = performer.world.member(&action.member)?.runtime.installer();
     let state = match performer.prepared.remove(&action.member) {
-        Some(prepared) => commit_swap(host, &prepared).await?,
+        Some(prepared) => installer.commit_swap(&prepared).await?,
         None => {
             let old = binary.old_sha256.unwrap_or(binary.new_sha256);
             let swap = Swap::to_staged(&binary.path, &binary.staged, old, binary.new_sha256);
-            swap_binary(host, &swap).await?.0
+            installer.swap_binary(&swap).await?
         }
     };
     looks.note_file(&action.member, binary.new_sha256);
@@ -268,8 +262,8 @@ pub async fn end(performer: &Performer<'_>, step: &Step) -> Result<EffectResult,
         return Err(ExecuteError::WrongStep { step: step.id });
     };
     let each = members.iter().map(async |(name, member)| {
-        let host = &performer.world.member(name)?.host;
-        Ok::<_, ExecuteError>(unmark_replacement(host, paths(member)).await?)
+        let host = performer.world.member(name)?.host;
+        Ok::<_, ExecuteError>(host.unmark_replacement(paths(member)).await?)
     });
     for unmarked in join_all(each).await {
         unmarked?;

@@ -5,23 +5,19 @@ use std::collections::BTreeMap;
 
 use futures_util::future::join_all;
 
-use crate::backup::{
-    Assembled, Assembly, BackupError, BackupFile, ExaminedV3, Tools, assemble, packed_set, v2_compare,
-};
-use crate::etcd::{Client, Consistency, EtcdError, KeyDigest, SnapshotDb};
+use crate::backup::{Assembled, BackupError, BackupFile, ExaminedV3, v2_compare};
+use crate::etcd::{Consistency, EtcdAdmin, EtcdError, KeyDigest, SnapshotDb};
 use crate::execute::ExecuteError;
 use crate::execute::effects::{Performer, done, skipped};
+use crate::execute::environment::OpenBackup;
 use crate::execute::event::Event;
-use crate::execute::take_backup::{listens_on, local_release};
 use crate::execute::wait::millis;
-use crate::execute::world::RestoreWorld;
 use crate::host::TRANSFER_STALL;
 use crate::journal::{Detail, EffectResult, KeysCompared};
 use crate::knowledge::RestoreMeans;
-use crate::observe::login;
 use crate::plan::layout;
 use crate::plan::model::{Action, RestoreAction, RestoreMember, Step};
-use crate::runtime::{Identity, LaidReady, RestoreFrom, RestoreRequest, Service, Site, restore_beside};
+use crate::runtime::{Identity, LaidReady, RestoreFrom, RestoreRequest, Site};
 use crate::units::{Bytes, MemberName, Revision};
 
 /// How often members without a backup's own figures are compared again: clients may write in between.
@@ -30,31 +26,11 @@ const MOST_TRIES: u32 = 5;
 /// Makes a whole cluster of a v2 backup on this machine. A set that an earlier run has packed is taken as it is.
 pub async fn assemble_all(performer: &Performer<'_>, step: &Step) -> Result<EffectResult, ExecuteError> {
     let action = action_of(step)?;
-    let (world, restore) = (performer.world, restore_of(performer, &action.backup)?);
     let id = id_of(performer, action);
-    if let Some(set) = packed_set::load(&restore.packed_dir, id)? {
+    if let Some(set) = performer.world.backups.assembled(id, action)? {
         return Ok(skipped(&format!("{} data directories lie packed here", set.len())));
     }
-    let tools = Tools {
-        version: &action.version,
-        host_etcdctl: None,
-        local_release_dir: local_release(world, &action.version, &crate::artifact::Platform::of_controller().arch)?,
-        listens_on: listens_on(world, &action.version),
-        login: login(&world.cluster.client),
-    };
-    let members: Vec<(MemberName, Vec<String>)> =
-        action.members.iter().map(|(name, member)| (name.clone(), member.peer_urls.clone())).collect();
-    let out = packed_set::begin(&restore.packed_dir, id)?;
-    let set = assemble(&Assembly {
-        opened: &restore.opened,
-        examined: &restore.examined,
-        tools: &tools,
-        members: &members,
-        scratch: &world.scratch_dir,
-        out: &out,
-    })
-    .await?;
-    packed_set::save(&restore.packed_dir, id, &set).await?;
+    let set = performer.world.backups.assemble(id, action).await?;
     Ok(done(Detail::Assembled {
         members: u32::try_from(set.len()).unwrap_or(u32::MAX),
         size: Bytes(set.iter().map(|one| one.packed.size.0).sum()),
@@ -64,9 +40,9 @@ pub async fn assemble_all(performer: &Performer<'_>, step: &Step) -> Result<Effe
 /// On all hosts at once.
 pub async fn lay_all(performer: &Performer<'_>, step: &Step) -> Result<EffectResult, ExecuteError> {
     let action = action_of(step)?;
-    let restore = restore_of(performer, &action.backup)?;
+    let restore = performer.world.backups.opened(&action.backup)?;
     let set = match action.means {
-        RestoreMeans::ForceNewCluster => packed_set::load(&restore.packed_dir, id_of(performer, action))?,
+        RestoreMeans::ForceNewCluster => performer.world.backups.assembled(id_of(performer, action), action)?,
         RestoreMeans::EtcdctlSnapshotRestore | RestoreMeans::EtcdutlSnapshotRestore => None,
     };
     let peers: Vec<(MemberName, Vec<String>)> =
@@ -98,9 +74,9 @@ struct Bump {
     argument: u64,
 }
 
-async fn bump(performer: &Performer<'_>, restore: &RestoreWorld) -> Result<Option<Bump>, ExecuteError> {
+async fn bump(performer: &Performer<'_>, restore: OpenBackup<'_>) -> Result<Option<Bump>, ExecuteError> {
     let amount = performer.plan.restored_from().and_then(|backup| backup.bump_revision);
-    let (Some(amount), Some(snapshot)) = (amount, &restore.opened.snapshot) else { return Ok(None) };
+    let (Some(amount), Some(snapshot)) = (amount, restore.snapshot) else { return Ok(None) };
     let revisions = SnapshotDb::read(&snapshot.path, SnapshotDb::revisions).await;
     let revisions = revisions.map_err(|error| BackupError::not_a_snapshot(&snapshot.path, &error))?;
     let target = Revision(revisions.current.0.saturating_add(amount));
@@ -112,7 +88,7 @@ struct Lay<'a> {
     performer: &'a Performer<'a>,
     step: &'a Step,
     action: &'a RestoreAction,
-    restore: &'a RestoreWorld,
+    restore: OpenBackup<'a>,
     set: Option<&'a [Assembled]>,
     peers: &'a [(MemberName, Vec<String>)],
     bump_revision: Option<u64>,
@@ -134,13 +110,13 @@ impl Lay<'_> {
                 (RestoreFrom::DataDir, file, packed.unpacked)
             }
             None => {
-                let file = self.restore.opened.snapshot.clone().ok_or_else(|| ExecuteError::NoBackup {
+                let file = self.restore.snapshot.cloned().ok_or_else(|| ExecuteError::NoBackup {
                     wanted: format!("a v3 snapshot of {}", action.backup),
                     opened: None,
                 })?;
                 let size = file.size;
                 let identity = Identity { name, initial_cluster: self.peers, token: &token };
-                let unsupported_arch = features.unsupported_arch(&there.arch);
+                let unsupported_arch = features.unsupported_arch(there.arch);
                 (
                     RestoreFrom::Snapshot {
                         tool: &tool,
@@ -154,7 +130,7 @@ impl Lay<'_> {
             }
         };
         let site = Site { data_dir: member.data_dir.clone(), wal_dir: member.wal_dir.clone(), ..there.site.clone() };
-        let user = member.user.as_deref().filter(|_| matches!(site.service, Service::Systemd { .. }));
+        let user = member.user.as_deref().filter(|_| there.runtime.has_service_account());
         let request = RestoreRequest { id, user, from, file: &file.path, size: takes, sha256: file.sha256 };
         let progress = |sent: Bytes| {
             (performer.events)(Event::Progress {
@@ -167,7 +143,7 @@ impl Lay<'_> {
                 stall_ms: Some(millis(TRANSFER_STALL)),
             });
         };
-        Ok(restore_beside(&there.host, &site, &request, &progress).await?)
+        Ok(there.host.restore_beside(&site, &request, &progress).await?)
     }
 }
 
@@ -176,8 +152,8 @@ pub async fn compare(performer: &Performer<'_>, step: &Step) -> Result<EffectRes
     let Action::CompareRestored { backup } = &step.action else {
         return Err(ExecuteError::WrongStep { step: step.id });
     };
-    let restore = restore_of(performer, &backup.id)?;
-    let (examined, bumped) = (&restore.examined, bump(performer, restore).await?.map(|bump| bump.target));
+    let restore = performer.world.backups.opened(&backup.id)?;
+    let (examined, bumped) = (restore.examined, bump(performer, restore).await?.map(|bump| bump.target));
     let clients = performer.world.clients();
     let compared = async {
         let v3 = match &examined.v3 {
@@ -234,7 +210,7 @@ impl From<EtcdError> for Unequal {
 
 /// A bump leaves the keys as they are and discards their history, so `HashKV` differs from the backup's.
 async fn compare_bumped(
-    clients: &BTreeMap<MemberName, Client>,
+    clients: &BTreeMap<MemberName, &dyn EtcdAdmin>,
     expected: &ExaminedV3,
     bumped: Revision,
 ) -> Result<Option<KeysCompared>, Unequal> {
@@ -251,7 +227,7 @@ async fn compare_bumped(
 }
 
 async fn compare_v3(
-    clients: &BTreeMap<MemberName, Client>,
+    clients: &BTreeMap<MemberName, &dyn EtcdAdmin>,
     expected: &ExaminedV3,
 ) -> Result<Option<KeysCompared>, Unequal> {
     let at = expected.revision;
@@ -307,7 +283,7 @@ fn compared(digest: &KeyDigest) -> KeysCompared {
 }
 
 async fn compare_v2(
-    clients: &BTreeMap<MemberName, Client>,
+    clients: &BTreeMap<MemberName, &dyn EtcdAdmin>,
     expected: &crate::etcd::V2Tree,
 ) -> Result<KeysCompared, Unequal> {
     for (name, client) in clients {
@@ -318,7 +294,7 @@ async fn compare_v2(
 }
 
 /// Without a trial the backup's keys are not known: then the members must at least be equal.
-async fn same_v2(clients: &BTreeMap<MemberName, Client>) -> Result<KeysCompared, Unequal> {
+async fn same_v2(clients: &BTreeMap<MemberName, &dyn EtcdAdmin>) -> Result<KeysCompared, Unequal> {
     let mut told = String::new();
     for _ in 0..MOST_TRIES {
         let mut digests = Vec::new();
@@ -346,12 +322,4 @@ fn action_of(step: &Step) -> Result<&RestoreAction, ExecuteError> {
         Action::LayRestored(action) => Ok(action),
         _ => Err(ExecuteError::WrongStep { step: step.id }),
     }
-}
-
-fn restore_of<'a>(performer: &Performer<'a>, wanted: &str) -> Result<&'a RestoreWorld, ExecuteError> {
-    let restore = performer.world.restore.as_ref();
-    let opened = restore.map(|restore| restore.opened.kept.manifest.id.clone());
-    restore
-        .filter(|_| opened.as_deref() == Some(wanted))
-        .ok_or_else(|| ExecuteError::NoBackup { wanted: wanted.to_owned(), opened })
 }

@@ -6,7 +6,7 @@ use crate::journal::{Detail, EffectResult};
 use crate::observe::settings::{FileEdit, KEPT_SETTINGS_FORMAT, KeptSettings, SettingsChange};
 use crate::plan::model::{MemberAction, Plan};
 use crate::plan::{kept_settings_name, layout};
-use crate::runtime::{KeepSettings, SettingsState, place_settings, put_settings_back, ready_settings};
+use crate::runtime::{KeepSettings, SettingsState};
 use crate::units::{MemberName, Version};
 
 /// While the member runs: what would fail is found now.
@@ -16,9 +16,9 @@ pub async fn ready(
     versions: (&Version, &Version),
     change: &SettingsChange,
 ) -> Result<(), ExecuteError> {
-    let host = &performer.world.member(member)?.host;
+    let host = performer.world.member(member)?.host;
     for edit in &change.files {
-        ready_settings(host, edit, &keep(performer, member, versions, change, edit)?).await?;
+        host.ready_settings(edit, &keep(performer, member, versions, change, edit)?).await?;
     }
     Ok(())
 }
@@ -38,11 +38,11 @@ pub async fn place(
     versions: (&Version, &Version),
     change: &SettingsChange,
 ) -> Result<EffectResult, ExecuteError> {
-    let host = &performer.world.member(member)?.host;
+    let host = performer.world.member(member)?.host;
     let mut changed = Vec::new();
     for edit in &change.files {
         let keep = keep(performer, member, versions, change, edit)?;
-        if place_settings(host, edit, &keep).await? == SettingsState::Changed {
+        if host.place_settings(edit, &keep).await? == SettingsState::Changed {
             changed.push(edit.path.clone());
         }
     }
@@ -55,11 +55,11 @@ pub async fn place(
 /// What its files were, wherever the attempt was cut off.
 pub async fn put_back(performer: &Performer<'_>, action: &MemberAction) -> Result<(), ExecuteError> {
     let Some(change) = &action.settings else { return Ok(()) };
-    let host = &performer.world.member(&action.member)?.host;
+    let host = performer.world.member(&action.member)?.host;
     for edit in change.reversed().files {
         // What it leads back to was kept under its own digest.
         let kept = kept_path(performer, &action.member, &action.from, &edit.reversed());
-        put_settings_back(host, &edit, &kept).await?;
+        host.put_settings_back(&edit, &kept).await?;
     }
     Ok(())
 }

@@ -12,7 +12,7 @@ pub async fn delete(performer: &Performer<'_>, step: &Step) -> Result<EffectResu
     let Action::DeleteV2Keys { through, hidden, .. } = &step.action else {
         return Err(ExecuteError::WrongStep { step: step.id });
     };
-    let client = &performer.world.member(through)?.client;
+    let client = performer.world.member(through)?.client;
     let mut keys = 0;
     for _ in 0..MOST_ROUNDS {
         keys += client.v2_delete_all().await? + client.v2_delete_hidden(hidden).await?;

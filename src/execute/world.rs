@@ -10,11 +10,10 @@ use crate::execute::availability::{Away, Quiet};
 use crate::execute::locks::Locks;
 use crate::host::Host;
 use crate::knowledge::Knowledge;
-use crate::observe::DEFAULT_DATA_DIR;
 use crate::observe::inventory::{Inventory, MemberFacts};
 use crate::plan::model::{Plan, ReleasePin};
-use crate::runtime::Site;
-use crate::spec::model::{Cluster, Runtime};
+use crate::runtime::{KnownPaths, Site, layout};
+use crate::spec::model::Cluster;
 use crate::units::{MemberName, Version};
 
 /// Everything that the driver acts on.
@@ -98,21 +97,12 @@ pub fn site(cluster: &Cluster, name: &MemberName, facts: Option<&MemberFacts>) -
         .iter()
         .find(|member| member.name == *name)
         .ok_or_else(|| ExecuteError::UnknownMember { member: name.clone() })?;
-    let wal_dir = facts.and_then(|facts| facts.data_dir.wal_dir.as_deref());
-    let site = match &cluster.runtime_of(name) {
-        Runtime::Systemd(systemd) => {
-            let default_binary = format!("{}/etcd", systemd.bin_dir);
-            let default_data = declared.data_dir.clone().unwrap_or_else(|| DEFAULT_DATA_DIR.to_owned());
-            let binary = facts.map_or(default_binary.as_str(), |facts| facts.binary.path.as_str());
-            let data_dir = facts.map_or(default_data.as_str(), |facts| facts.data_dir.path.as_str());
-            Site::systemd(systemd, binary, data_dir, wal_dir)?
-        }
-        Runtime::Process(process) => {
-            let data_dir = facts.map(|facts| facts.data_dir.path.as_str()).or(declared.data_dir.as_deref());
-            Site::process(process, name, data_dir, wal_dir)?
-        }
+    let known = KnownPaths {
+        binary: facts.map(|facts| facts.binary.path.as_str()),
+        data_dir: facts.map(|facts| facts.data_dir.path.as_str()).or(declared.data_dir.as_deref()),
+        wal_dir: facts.and_then(|facts| facts.data_dir.wal_dir.as_deref()),
     };
-    Ok(site)
+    Ok(layout(&cluster.runtime_of(name)).site(name, known)?)
 }
 
 /// What was seen of a member, by name.

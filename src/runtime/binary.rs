@@ -84,7 +84,7 @@ pub enum SwapTarget {
 /// A swap that needs one rename only.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PreparedSwap {
-    swap: Swap,
+    pub(crate) swap: Swap,
     pub target: SwapTarget,
     /// The package that the file belongs to: its next update would put its own binary there.
     pub package: Option<String>,
@@ -92,8 +92,8 @@ pub struct PreparedSwap {
     pub kept: Option<String>,
     /// The new binary is in place already; a commit does nothing.
     pub already: bool,
-    old_print: String,
-    new_print: String,
+    pub(crate) old_print: String,
+    pub(crate) new_print: String,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

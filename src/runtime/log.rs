@@ -7,8 +7,8 @@ use crate::host::Host;
 
 use super::answer::{ask, clean};
 use super::error::RuntimeError;
-use super::scripts;
-use super::site::{Service, Site};
+use super::scripts::Text;
+use super::{Site, member_runtime};
 
 /// For what a member has logged since.
 pub const LOG_DEADLINE: Duration = Duration::from_secs(60);
@@ -18,7 +18,7 @@ const MOST_LINES: u32 = 2000;
 
 /// A place in a member's log.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct LogCursor(String);
+pub struct LogCursor(pub(crate) String);
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LogLines {
@@ -30,7 +30,7 @@ pub struct LogLines {
 
 /// Where the log ends now.
 pub async fn log_cursor(host: &Host, site: &Site) -> Result<LogCursor, RuntimeError> {
-    read(host, site, "", 1).await.map(|read| read.cursor)
+    member_runtime(host, site).log_cursor().await
 }
 
 /// What was logged since `cursor`; of more than `most` lines, the newest.
@@ -40,19 +40,19 @@ pub async fn log_lines_since(
     cursor: &LogCursor,
     most: u32,
 ) -> Result<LogLines, RuntimeError> {
-    if cursor.0.is_empty() {
-        // Nothing was logged yet when it was first looked at.
-        return Ok(LogLines { lines: Vec::new(), cursor: log_cursor(host, site).await? });
-    }
-    read(host, site, &cursor.0, most).await
+    member_runtime(host, site).log_lines_since(cursor, most).await
 }
 
-async fn read(host: &Host, site: &Site, cursor: &str, most: u32) -> Result<LogLines, RuntimeError> {
+/// Runs a runtime's log script for the unit or folder `service`.
+pub(super) async fn read(
+    host: &Host,
+    script: Text,
+    service: &str,
+    cursor: &str,
+    most: u32,
+) -> Result<LogLines, RuntimeError> {
     let most = most.clamp(1, MOST_LINES).to_string();
-    let answer = match &site.service {
-        Service::Systemd { unit } => ask(host, scripts::LOG_SYSTEMD, &[unit, cursor, &most], LOG_DEADLINE).await?,
-        Service::Process { dir } => ask(host, scripts::LOG_PROCESS, &[dir, cursor, &most], LOG_DEADLINE).await?,
-    };
+    let answer = ask(host, script, &[service, cursor, &most], LOG_DEADLINE).await?;
     let cursor = LogCursor(clean(answer.need("cursor")?));
     Ok(LogLines { lines: answer.texts("log"), cursor })
 }

@@ -12,13 +12,18 @@ mod answer;
 mod binary;
 mod copied;
 mod create;
+mod create_spec;
 mod database_file;
 mod error;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) mod fuzzing;
+mod installer;
 mod leftovers;
 mod log;
+mod member_host;
+mod member_runtime;
 mod package;
+mod process;
 mod raft_snapshot;
 mod readd;
 mod replace;
@@ -29,9 +34,9 @@ mod service;
 mod settings;
 mod site;
 mod stage;
+mod systemd;
 #[cfg(test)]
 mod tests;
-mod unit;
 
 pub use binary::{
     COPY_DEADLINE, Keep, Kept, PreparedSwap, Swap, SwapBack, SwapState, SwapTarget, commit_swap, discard_swap,
@@ -39,10 +44,16 @@ pub use binary::{
 };
 pub use copied::CopyProgress;
 pub use create::{create, remove_created};
+pub use create_spec::{CreateSpec, UnitTemplate, member_args};
 pub(crate) use database_file::database_is_missing;
 pub use error::{Refusal, RuntimeError};
+pub(crate) use installer::Installer;
+#[cfg(any(test, feature = "sim"))]
+pub(crate) use installer::StageProgress;
 pub use leftovers::{Leftover, LeftoverKind, Removed, leftovers, remove_leftovers};
 pub use log::{LOG_DEADLINE, LogCursor, LogLines, log_cursor, log_lines_since};
+pub(crate) use member_host::MemberHost;
+pub(crate) use member_runtime::{KnownPaths, Layout, MemberRuntime, layout, member_runtime};
 pub(crate) use package::owning_package;
 pub use raft_snapshot::{RaftSnapshot, newest_raft_snapshot};
 pub use readd::{InPlace, end_joining, look_at_data, set_data_aside, start_joining};
@@ -54,6 +65,7 @@ pub use rollback_point::{
     CopyRequest, FLUSH_DEADLINE, RollbackPoint, copy_data_dir, flush_rollback_point, give_up_points,
     seal_rollback_point,
 };
+pub(crate) use service::START_WATCH;
 pub use service::{
     Death, Digest, Exit, MemberNow, ProcessNow, Room, StartOutcome, Started, StopOutcome, UnitState, is_running, start,
     stop,
@@ -61,4 +73,4 @@ pub use service::{
 pub use settings::{KeepSettings, SettingsState, place_settings, put_settings_back, ready_settings};
 pub use site::{Service, Site, staged_path, store_dir};
 pub use stage::{PREFLIGHT_DEADLINE, Preflight, PreflightOutcome, Program, Staged, check_staged, preflight, stage};
-pub use unit::{CreateSpec, Templates, UnitTemplate, member_args, render_unit};
+pub use systemd::{Templates, render_unit};

@@ -9,9 +9,7 @@ use super::answer::ask;
 use super::error::RuntimeError;
 use super::replace::{DataPaths, RENAME_DEADLINE, check_id, checked, replace_data};
 use super::scripts;
-use super::service::{LAST_LINES, MARGIN, StartOutcome, hundredths, start, started};
-use super::site::{Service, Site};
-use super::unit::systemd_quote;
+use super::{Site, StartOutcome, member_runtime};
 
 /// What is in the place of a member's data.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -59,46 +57,10 @@ pub async fn start_joining(
     more: &[String],
     watch: Duration,
 ) -> Result<StartOutcome, RuntimeError> {
-    match &site.service {
-        Service::Systemd { unit } => {
-            ask(host, scripts::START_JOINING, &[unit, &in_a_unit(more)], MARGIN).await?;
-            start(host, site, watch).await
-        }
-        Service::Process { dir } => {
-            let watched = hundredths(watch);
-            let mut all =
-                vec![dir.as_str(), &watched, LAST_LINES, &site.data_dir, site.wal_dir.as_deref().unwrap_or_default()];
-            all.extend(more.iter().map(String::as_str));
-            if let Some(word) = more.iter().find(|word| word.contains('\n')) {
-                let value = word.chars().take(80).collect();
-                return Err(RuntimeError::Value { what: "argument", value, rule: "is of more than one line" });
-            }
-            let deadline = watch.saturating_mul(2).saturating_add(MARGIN);
-            started(&ask(host, scripts::START_PROCESS, &all, deadline).await?)
-        }
-    }
-}
-
-/// Words as a command line in a unit file has them.
-fn in_a_unit(words: &[String]) -> String {
-    words.iter().map(|word| systemd_quote(word, "%$")).collect::<Vec<_>>().join(" ")
+    member_runtime(host, site).start_joining(more, watch).await
 }
 
 /// The next start goes by the member's own configuration again.
 pub async fn end_joining(host: &Host, site: &Site) -> Result<(), RuntimeError> {
-    match &site.service {
-        Service::Systemd { unit } => ask(host, scripts::END_JOINING, &[unit], MARGIN).await.map(drop),
-        Service::Process { .. } => Ok(()),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_unit_gets_each_argument_as_it_is() {
-        let words = ["--data-dir=/var/lib/my etcd".to_owned(), "--name=50%$x\"".to_owned()];
-        assert_eq!(in_a_unit(&words), r#""--data-dir=/var/lib/my etcd" "--name=50%%$$x\"""#);
-    }
+    member_runtime(host, site).end_joining().await
 }

@@ -5,16 +5,19 @@ use std::time::Duration;
 use crate::host::Host;
 use crate::units::Sha256;
 
-use super::answer::{Answer, ask, clean};
+use super::answer::{Answer, clean};
 use super::error::RuntimeError;
-use super::scripts;
-use super::site::{Service, Site};
+use super::member_runtime;
+use super::site::Site;
 
 /// What an exchange may take on top of what it waits for.
 pub(super) const MARGIN: Duration = Duration::from_secs(30);
 
 /// Last lines of the log that come with a death.
 pub(super) const LAST_LINES: &str = "20";
+
+/// How long a plain process is watched after its start; a unit of Type=notify says by itself when it serves.
+pub(crate) const START_WATCH: Duration = Duration::from_millis(60);
 
 const SIGTERM: i32 = 15;
 
@@ -61,7 +64,7 @@ pub enum Room {
 }
 
 impl Room {
-    fn word(self) -> &'static str {
+    pub(super) fn word(self) -> &'static str {
         match self {
             Self::Whatever => "",
             Self::ForStart => "start",
@@ -140,6 +143,12 @@ pub enum Digest {
     Skip,
 }
 
+impl Digest {
+    pub(super) fn word(self) -> &'static str {
+        if self == Self::Compute { "yes" } else { "no" }
+    }
+}
+
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum MemberNow {
     Running(ProcessNow),
@@ -163,19 +172,7 @@ pub struct ProcessNow {
 /// Stops a member with SIGTERM and waits until it is gone, at most `most`. Never SIGKILL from here; systemd itself has
 /// its TimeoutStopSec. Refuses, with the member running, where the disk has no room for what comes next.
 pub async fn stop(host: &Host, site: &Site, most: Duration, room: Room) -> Result<StopOutcome, RuntimeError> {
-    let wal = site.wal_dir.as_deref().unwrap_or_default();
-    let deadline = most.saturating_add(MARGIN);
-    let answer = match &site.service {
-        Service::Systemd { unit } => {
-            ask(host, scripts::STOP_SYSTEMD, &[unit, &seconds(most), &site.data_dir, wal, room.word()], deadline)
-                .await?
-        }
-        Service::Process { dir } => {
-            ask(host, scripts::STOP_PROCESS, &[dir, &hundredths(most), &site.data_dir, wal, room.word()], deadline)
-                .await?
-        }
-    };
-    stopped(&answer)
+    member_runtime(host, site).stop(most, room).await
 }
 
 pub(super) fn stopped(answer: &Answer) -> Result<StopOutcome, RuntimeError> {
@@ -196,18 +193,7 @@ pub(super) fn stopped(answer: &Answer) -> Result<StopOutcome, RuntimeError> {
 /// Starts a member and watches it for at most `watch`. A unit of Type=notify is watched until it says that it serves; the
 /// others return as soon as they run (or after all of `watch` for a plain process, so keep that short or zero).
 pub async fn start(host: &Host, site: &Site, watch: Duration) -> Result<StartOutcome, RuntimeError> {
-    let deadline = watch.saturating_mul(2).saturating_add(MARGIN);
-    let answer = match &site.service {
-        Service::Systemd { unit } => {
-            ask(host, scripts::START_SYSTEMD, &[unit, &seconds(watch), LAST_LINES], deadline).await?
-        }
-        Service::Process { dir } => {
-            let wal = site.wal_dir.as_deref().unwrap_or_default();
-            ask(host, scripts::START_PROCESS, &[dir, &hundredths(watch), LAST_LINES, &site.data_dir, wal], deadline)
-                .await?
-        }
-    };
-    started(&answer)
+    member_runtime(host, site).start(watch).await
 }
 
 pub(super) fn started(answer: &Answer) -> Result<StartOutcome, RuntimeError> {
@@ -229,12 +215,7 @@ pub(super) fn started(answer: &Answer) -> Result<StartOutcome, RuntimeError> {
 
 /// What runs right now.
 pub async fn is_running(host: &Host, site: &Site, digest: Digest) -> Result<MemberNow, RuntimeError> {
-    let want = if digest == Digest::Compute { "yes" } else { "no" };
-    let answer = match &site.service {
-        Service::Systemd { unit } => ask(host, scripts::NOW_SYSTEMD, &[unit, want], MARGIN).await?,
-        Service::Process { dir } => ask(host, scripts::NOW_PROCESS, &[dir, want], MARGIN).await?,
-    };
-    now(&answer)
+    member_runtime(host, site).is_running(digest).await
 }
 
 pub(super) fn now(answer: &Answer) -> Result<MemberNow, RuntimeError> {
@@ -277,11 +258,7 @@ fn unit_state(answer: &Answer) -> Result<Option<UnitState>, RuntimeError> {
     }))
 }
 
-/// Whole seconds, at least one: what `timeout` takes everywhere.
-fn seconds(span: Duration) -> String {
-    span.as_millis().div_ceil(1000).max(1).to_string()
-}
-
-pub(super) fn hundredths(span: Duration) -> String {
-    (span.as_millis() / 10).to_string()
+/// The timeout of a script that starts a member and watches it.
+pub(super) fn start_deadline(watch: Duration) -> Duration {
+    watch.saturating_mul(2).saturating_add(MARGIN)
 }

@@ -1,9 +1,10 @@
 //! Where a member lives on its host, and where quorate keeps releases there.
 
-use crate::spec::model::{Process, Runtime, Systemd};
-use crate::units::{MemberName, Version};
+use crate::spec::model::Runtime;
+use crate::units::Version;
 
 use super::error::RuntimeError;
+use super::layout;
 
 /// Longest path that is accepted: PATH_MAX without the suffixes that are added here.
 const LONGEST_PATH: usize = 3800;
@@ -28,46 +29,9 @@ pub enum Service {
     Process { dir: String },
 }
 
-impl Site {
-    /// A member that systemd runs, as it was observed.
-    pub fn systemd(
-        runtime: &Systemd,
-        binary: &str,
-        data_dir: &str,
-        wal_dir: Option<&str>,
-    ) -> Result<Self, RuntimeError> {
-        Ok(Self {
-            service: Service::Systemd { unit: check_unit(&runtime.unit)?.to_owned() },
-            binary: check_path("binary", binary)?,
-            data_dir: check_path("data directory", data_dir)?,
-            wal_dir: wal_dir.map(|dir| check_path("WAL directory", dir)).transpose()?,
-        })
-    }
-
-    /// A member of the process runtime. Its data is in its own folder unless said otherwise.
-    pub fn process(
-        runtime: &Process,
-        name: &MemberName,
-        data_dir: Option<&str>,
-        wal_dir: Option<&str>,
-    ) -> Result<Self, RuntimeError> {
-        let dir = format!("{}/{name}", check_path("folder", &runtime.dir)?);
-        let data_dir = match data_dir {
-            Some(data_dir) => check_path("data directory", data_dir)?,
-            None => format!("{dir}/data"),
-        };
-        let binary = format!("{dir}/etcd");
-        let wal_dir = wal_dir.map(|dir| check_path("WAL directory", dir)).transpose()?;
-        Ok(Self { service: Service::Process { dir }, binary, data_dir, wal_dir })
-    }
-}
-
 /// Where quorate keeps releases on a host.
 pub fn store_dir(runtime: &Runtime) -> Result<String, RuntimeError> {
-    match runtime {
-        Runtime::Systemd(systemd) => check_path("store_dir", &systemd.store_dir),
-        Runtime::Process(process) => Ok(format!("{}/.quorate", check_path("folder", &process.dir)?)),
-    }
+    layout(runtime).store_dir()
 }
 
 /// Where one program of a release is staged: `STORE/VERSION/etcd`.
@@ -115,6 +79,7 @@ pub(super) fn check_unit(unit: &str) -> Result<&str, RuntimeError> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::spec::model::Process;
 
     #[test]
     fn paths_are_absolute_normal_and_of_one_line() {

@@ -2,6 +2,7 @@
 //! the scripts do there (`runtime/scripts/lay-ready.sh`, `replace-data.sh`, `unmark-replacement.sh`).
 
 use crate::plan::model::Replacement;
+use crate::runtime::Refusal;
 use crate::sim::member::Point;
 use crate::sim::raft::Data;
 use crate::sim::render::DATA_DIR;
@@ -24,7 +25,7 @@ pub struct Beside {
 
 /// The id of a run by its number, and back.
 pub fn run_id(number: u32) -> String {
-    format!("run-{number}")
+    format!("run-{number:04}")
 }
 
 pub fn run_number(id: &str) -> u32 {
@@ -50,30 +51,30 @@ impl World {
 
     /// A copy of a rollback point. One that lies there is kept; where it is in place already and was not run on since, none
     /// is needed.
-    pub fn lay_ready(&mut self, no: MemberNo, id: &str, point: &str) -> Result<(), String> {
+    pub fn lay_ready(&mut self, no: MemberNo, id: &str, point: &str) -> Result<(), Refusal> {
         let Some(mut data) = self.point_at(no, point).map(|point| point.data.clone()) else {
-            return Err(format!("the rollback point {point} is not there"));
+            return Err(Refusal::Missing);
         };
         data.origin = run_number(id);
         self.lay(no, id, data)
     }
 
     /// What was restored of a backup. Run again, it is restored again, unless it lies there.
-    pub fn lay_restored(&mut self, no: MemberNo, id: &str, data: Data) -> Result<(), String> {
+    pub fn lay_restored(&mut self, no: MemberNo, id: &str, data: Data) -> Result<(), Refusal> {
         let full = self.disk_is_full(no);
         let ready = &mut self.members[no].beside.ready;
         if ready.iter().any(|(other, _)| other == id) {
             return Ok(());
         }
         if full {
-            return Err("no space left on device".to_owned());
+            return Err(Refusal::NoSpace);
         }
         ready.push((id.to_owned(), data));
         Ok(())
     }
 
     /// Data that takes the place of a member's.
-    fn lay(&mut self, no: MemberNo, id: &str, data: Data) -> Result<(), String> {
+    fn lay(&mut self, no: MemberNo, id: &str, data: Data) -> Result<(), Refusal> {
         let full = self.disk_is_full(no);
         let member = &mut self.members[no];
         let of_this_run = |(other, _): &(String, Data)| other == id;
@@ -86,25 +87,25 @@ impl World {
             return Ok(());
         }
         if full {
-            return Err("no space left on device".to_owned());
+            return Err(Refusal::NoSpace);
         }
         member.beside.ready.push((id.to_owned(), data));
         Ok(())
     }
 
     /// The first of the two renames. False where nothing is left to do.
-    pub fn move_aside(&mut self, no: MemberNo, id: &str) -> Result<bool, String> {
+    pub fn move_aside(&mut self, no: MemberNo, id: &str) -> Result<bool, Refusal> {
         let member = &mut self.members[no];
         if member.beside.note.is_none() {
-            return Err("nothing is replaced without a note".to_owned());
+            return Err(Refusal::Missing);
         }
         if member.process.is_some() {
-            return Err("a process has the data open".to_owned());
+            return Err(Refusal::Busy);
         }
         let of_this_run = |(other, _): &(String, Data)| other == id;
         let was_moved = member.beside.aside.iter().any(of_this_run);
         if !member.beside.ready.iter().any(of_this_run) {
-            return if member.has_data && was_moved { Ok(false) } else { Err("nothing lies ready".to_owned()) };
+            return if member.has_data && was_moved { Ok(false) } else { Err(Refusal::NotPrepared) };
         }
         if member.has_data {
             member.has_data = false;
@@ -122,14 +123,14 @@ impl World {
     }
 
     /// The second one.
-    pub fn move_in(&mut self, no: MemberNo, id: &str) -> Result<(), String> {
+    pub fn move_in(&mut self, no: MemberNo, id: &str) -> Result<(), Refusal> {
         let member = &mut self.members[no];
         if member.has_data {
             // Its host has started it in between, on nothing.
-            return Err("something is in its place".to_owned());
+            return Err(Refusal::Exists);
         }
         let Some(place) = member.beside.ready.iter().position(|(other, _)| other == id) else {
-            return Err("nothing lies ready".to_owned());
+            return Err(Refusal::NotPrepared);
         };
         let (_, data) = member.beside.ready.swap_remove(place);
         member.data = data;

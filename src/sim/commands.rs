@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use crate::observe::inventory::Inventory;
 use crate::plan::model::{Plan, Refusal};
 use crate::plan::restore::{Begin, RestoreInput};
 use crate::plan::rollback::{Asked, By, Rollback, RollbackInput};
@@ -23,15 +24,11 @@ pub(super) enum Decided {
 }
 
 impl Sim {
-    pub(super) fn decide(&mut self, command: Command) -> Decided {
-        let mut inventory = self.renderer.inventory(&self.world, &self.scenario.cluster);
-        if let Some(mutation) = self.mutation {
-            mutation.change_inventory(&mut inventory, command, &self.world.releases);
-        }
+    pub(super) fn decide(&self, command: Command, inventory: &Inventory) -> Decided {
         let input = Input {
             cluster: &self.scenario.cluster,
             state_dir: Path::new("/srv/.quorate"),
-            inventory: &inventory,
+            inventory,
             knowledge: &KNOWLEDGE,
             releases: &self.scenario.pins,
             missing_releases: &[],

@@ -1,4 +1,4 @@
-//! The controller: looks, plans, and performs the plan with the product's own planner, engine, gates and waits. It may
+//! The controller: looks, plans, and performs the plan with the product's own planner and driver. It may
 //! die before and after every instruction; what it knows is lost then, what it did stays.
 
 use std::collections::BTreeMap;
@@ -8,17 +8,17 @@ use crate::plan::model::{Action, Plan, Refusal};
 use crate::plan::restore::Begin;
 use crate::plan::rollback::By;
 use crate::plan::{Held, basis, replacing};
+use crate::sim::backups::Saved;
 use crate::sim::commands::Decided;
 use crate::sim::mutation::Mutation;
 use crate::sim::past::PastRuns;
 use crate::sim::promises::InHand;
 use crate::sim::render::Renderer;
-use crate::sim::restore_effects::Saved;
 use crate::sim::scenario::Scenario;
 use crate::sim::world::World;
 
 /// Why a controller does not go on.
-#[derive(Debug)]
+#[derive(Debug, Clone, Copy)]
 pub enum Halt {
     /// It was killed.
     Died,
@@ -211,7 +211,11 @@ impl Sim {
             ..InHand::default()
         };
         self.world.promises.replaced_since_plan = Default::default();
-        let mut plan = match self.decide(command) {
+        let mut inventory = self.renderer.inventory(&self.world, &self.scenario.cluster);
+        if let Some(mutation) = self.mutation {
+            mutation.change_inventory(&mut inventory, command, &self.world.releases);
+        }
+        let mut plan = match self.decide(command, &inventory) {
             Decided::Plan(plan) => *plan,
             Decided::Nothing => {
                 self.check_nothing_to_do(command);
@@ -248,7 +252,7 @@ impl Sim {
             asks
         };
         if waits {
-            let inventory = self.renderer.inventory(&self.world, &self.scenario.cluster);
+            inventory = self.renderer.inventory(&self.world, &self.scenario.cluster);
             let differs = replacing::differs(&plan, &inventory).is_some();
             if differs || !basis::differences(&plan.basis, &basis::of(&inventory)).is_empty() {
                 self.world.tell(|_| "the plan no longer holds".to_owned());
@@ -256,7 +260,7 @@ impl Sim {
             }
         }
         hand.instruction = hand.instruction.min(self.world.instructions);
-        let ending = self.execute(&plan, hand)?;
+        let ending = self.execute(&plan, &inventory, hand)?;
         self.counts.rungs += u32::from(ending == Ending::Succeeded);
         Ok((Applied::Ended(ending), !plan.later.is_empty()))
     }
@@ -265,6 +269,7 @@ impl Sim {
     fn step_over(&self, mutation: Mutation, plan: &mut Plan) {
         let next = self.world.releases.get(self.world.declared + 1);
         let Some(next) = next.filter(|_| mutation == Mutation::StepsOver) else { return };
+        plan.releases.push(self.scenario.pins[self.world.declared + 1].clone());
         for step in plan.rungs.iter_mut().flat_map(|rung| &mut rung.steps) {
             match &mut step.action {
                 Action::Member(action) => {

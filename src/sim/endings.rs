@@ -5,8 +5,9 @@ use crate::plan::model::{Action, Kind, Plan, Refusal, Replacement, ReplacementKi
 use crate::sim::controller::{Command, Sim};
 use crate::sim::member::{Fate, State};
 use crate::sim::mutation::Mutation;
+use crate::sim::promises::InHand;
 use crate::sim::raft::UNDECIDED;
-use crate::sim::run::Run;
+use crate::sim::truth::Truth;
 use crate::sim::world::{MemberNo, ReleaseNo, World};
 use crate::spec::model::OnFailure;
 
@@ -42,16 +43,16 @@ impl World {
 
 impl Sim {
     /// "Nothing to do", and "done": all run this release, and the cluster version is its minor.
-    pub fn check_done(&mut self, said: &str, declared: ReleaseNo) {
+    pub fn check_done(&mut self, said: &str, declared: ReleaseNo, truth: &Truth) {
         let minor = self.world.releases[declared].version.minor();
         // On the way back no gate asks again for those that were put back before: somebody has changed one since.
         let goes_back = declared < self.world.declared;
         let by_hand = |no: usize| goes_back && self.world.promises.by_hand[no];
-        let members = self.world.members.iter().enumerate().filter(|(no, _)| !by_hand(*no));
-        let astray = members.map(|(_, member)| member).find(|member| {
-            !member.serves() || member.runs() != Some(declared) || member.data.applied().cluster_version != minor
+        let astray = (0..truth.members.len()).filter(|&no| !by_hand(no)).find(|&no| {
+            let member = &truth.members[no];
+            !member.serves || member.runs != Some(declared) || member.cluster_version != minor
         });
-        if let Some(member) = astray {
+        if let Some(member) = astray.map(|no| &self.world.members[no]) {
             let what = format!("{said}, and {} is not at {}", member.name, self.world.releases[declared].version);
             self.world.break_promise("done-is-done", what);
         }
@@ -60,14 +61,14 @@ impl Sim {
     /// "Nothing to do", by what was asked for.
     pub fn check_nothing_to_do(&mut self, command: Command) {
         match command {
-            Command::Apply => self.check_done("there is nothing to do", self.world.declared),
+            Command::Apply => self.check_done("there is nothing to do", self.world.declared, &self.world.truth()),
             // It is never done already: what is there is replaced.
             Command::Restore(_) => {}
             Command::Rollback(_) => {
                 // Without a run that changed a member there is nothing to go back from.
                 let by_hand = self.world.promises.by_hand.contains(&true);
                 if !by_hand && self.past.last(&self.scenario.cluster.name).is_some() {
-                    self.check_done("there is nothing to go back from", 0);
+                    self.check_done("there is nothing to go back from", 0, &self.world.truth());
                 }
             }
         }
@@ -92,17 +93,17 @@ impl Sim {
     }
 
     /// A member's step is said to be done: it serves.
-    pub fn check_member_done(&mut self, no: MemberNo) {
-        if !self.world.is_healthy(no) {
+    pub fn check_member_done(&mut self, no: MemberNo, truth: &Truth) {
+        if !truth.members[no].is_healthy {
             let what = format!("the step of {} is done, and it does not serve", self.world.members[no].name);
             self.world.break_promise("step-done", what);
         }
     }
 
     /// A run is over: no member that it stopped is down that could run.
-    pub fn check_end(&mut self, run: &Run<'_>, ending: &Ending) {
+    pub fn check_end(&mut self, plan: &Plan, hand: &InHand, ending: &Ending) {
         let failed = matches!(ending, Ending::Failed { .. });
-        if run.hand.all_stopped && !failed {
+        if hand.all_stopped && !failed {
             let what = format!("all members were stopped, not all are back, and the run is over ({ending:?})");
             self.world.break_promise("left-down", what);
             return;
@@ -110,19 +111,23 @@ impl Sim {
         for no in 0..self.world.members.len() {
             let world = &self.world;
             let promises = &world.promises;
-            let by_fault = promises.felled[no] || run.hand.finished[no];
-            let seen = run.hand.seen;
+            let by_fault = promises.felled[no] || hand.finished[no];
+            let seen = hand.seen.as_ref();
             // It went after the look that ended the run.
-            let by_fault = by_fault || seen.is_some_and(|seen| seen.up[no]);
+            let by_fault = by_fault || seen.is_some_and(|seen| seen.members[no].may_be_up);
             // One that hangs is stopped again only where all others are seen to be well.
-            let well = |other: MemberNo| seen.map_or(world.is_healthy(other), |seen| seen.well[other]);
+            let well = |other: MemberNo| {
+                seen.map_or(world.is_healthy(other), |seen| {
+                    seen.members[other].is_healthy && seen.members[other].answers
+                })
+            };
             let others_well = (0..world.members.len()).all(|other| other == no || well(other));
             let by_fault = by_fault || (world.members[no].process.is_some() && !(others_well && world.alarm.is_none()));
-            if !run.hand.touched[no] || world.is_up(no) || by_fault {
+            if !hand.touched[no] || world.is_up(no) || by_fault {
                 continue;
             }
             let excused = failed && (promises.excused[no] || promises.by_hand[no] || promises.kept_gone[no]);
-            if excused || (failed && !self.comes_up_by_policy(run, no)) {
+            if excused || (failed && !self.comes_up_by_policy(plan, no)) {
                 continue;
             }
             let what = format!("{} was stopped, the run is over ({ending:?}), and it is down", world.members[no].name);
@@ -132,9 +137,9 @@ impl Sim {
     }
 
     /// Whether the plan says that the member is put back, and it could be.
-    fn comes_up_by_policy(&self, run: &Run<'_>, no: MemberNo) -> bool {
+    fn comes_up_by_policy(&self, plan: &Plan, no: MemberNo) -> bool {
         let name = &self.world.members[no].name;
-        let action = run.plan.steps().find_map(|step| match &step.action {
+        let action = plan.steps().find_map(|step| match &step.action {
             Action::Member(action) if action.member == *name && action.binary.old_sha256.is_some() => Some(action),
             _ => None,
         });

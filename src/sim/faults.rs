@@ -152,7 +152,6 @@ impl World {
 
     fn bring(&mut self, fault: &Fault) {
         let (no, now) = (fault.member, self.now);
-        self.generation += 1;
         self.injected += 1;
         self.tell(|world| format!("FAULT {:?} at {}", fault.kind, world.members[no].name));
         match fault.kind {
@@ -213,7 +212,6 @@ impl World {
     /// Ends every fault, as the persons do whose cluster it is. Members that are down stay so.
     pub fn heal(&mut self) {
         self.faults.clear();
-        self.generation += 1;
         self.tell(|_| "all faults are over".to_owned());
         for no in 0..MOST_MEMBERS {
             for until in [

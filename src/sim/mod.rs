@@ -1,38 +1,39 @@
 //! Sim: a model of hosts and a cluster, in which the very planner and engine of the product run in virtual time, with
 //! faults and crashes drawn from a seed. For tests alone: no product code uses it.
 //!
-//! In comes a seed; out comes how it went: how much was tried, and the first promise that was broken, if one was. The
-//! same seed always tells the same story. What is real: `plan::plan` on an `Inventory` that the model renders, with the
-//! built-in knowledge; `execute::engine::Engine` fed with journal entries; the gates and the waits of the driver. What
-//! is modeled: hosts, processes, raft, the effects, the loop of the driver around them, and locks.
+//! A seed goes in, and a report comes out: how much was tried, and the first invariant that failed. The same seed always gives
+//! the same result. The planner, engine, driver and effects are the production code. The model implements the interfaces below
+//! them: runtime, host, etcd, backups, journal and clock.
 //!
 //! It never touches a file, a clock or a network, and prints nothing.
 
+mod backups;
 mod beside;
+mod bridge;
 mod cluster;
 mod commands;
 mod controller;
 mod descents;
-mod effects;
 mod endings;
+mod etcd;
 mod faults;
 mod history;
+mod host;
+mod journal;
 mod member;
-mod member_effects;
 mod mutation;
 mod past;
 mod points;
 mod promises;
 mod raft;
 mod render;
-mod replace_effects;
 mod replace_promises;
-mod restore_effects;
 mod restores;
 mod rng;
-mod run;
+mod runtime;
 mod scenario;
 mod settings;
+mod truth;
 mod way_back;
 mod world;
 

@@ -1,8 +1,10 @@
 //! Mutations: each breaks one promise on purpose, in what the planner or the engine gives, or in the controller around
 //! them. The product holds no switch for them. A simulation that does not find them proves nothing.
 
+use std::collections::BTreeMap;
+
 use crate::execute::engine::Directive;
-use crate::journal::{Ending, GateStage};
+use crate::journal::{Ending, Entry};
 use crate::observe::inventory::{DataDirFacts, Inventory, Seen};
 use crate::plan::model::{Action, Gate, HandOver, Operation, Plan, ReplacementPhase, Step, StepId};
 use crate::sim::Work;
@@ -135,7 +137,7 @@ mutations! {
     NoteIgnored = ("note-ignored", Rollback, ["only-its-own"]),
     /// where not all members stop, those that did stay down
     StopAllHalfway = ("stop-all-halfway", Rollback, ["left-down"]),
-    /// one member is restored from something else, and nobody compares
+    /// one member is restored from something else
     RestoresAnother = ("restores-another", Restore, ["as-in-backup", "nothing-lost"]),
     /// a stop that a person asks for is honored while all members are down
     StopWhileDown = ("stop-while-down", Rollback, ["left-down"]),
@@ -232,6 +234,9 @@ impl Mutation {
                 without(plan, |gate| matches!(gate, Gate::AllHealthy { .. } | Gate::QuorumWithout { .. }));
             }
             Self::NoListGate => without(plan, |gate| matches!(gate, Gate::MemberList { .. })),
+            Self::NoGatesAfter => {
+                steps(plan).filter(|step| matches!(step.action, Action::Member(_))).for_each(|step| step.after.clear())
+            }
             Self::NoGatesBefore => steps(plan).for_each(|step| step.before.clear()),
             Self::NoVersionGate => without(plan, |gate| matches!(gate, Gate::ClusterVersion { .. })),
             Self::NoBackup => leave_out(plan, |step| matches!(step.action, Action::Backup(_))),
@@ -332,15 +337,24 @@ impl Mutation {
         }
     }
 
+    /// Forges a journal entry before the engine records it.
+    pub(super) fn change_entry(self, mut entry: Entry) -> Entry {
+        match (self, &mut entry) {
+            (
+                Self::LeaderFirst,
+                Entry::ReadyFor { leader, .. } | Entry::StepDone { leader, .. } | Entry::StepUndone { leader, .. },
+            ) => *leader = None,
+            (Self::PutBackTooLate, Entry::GateFailed { cluster_version, .. }) => *cluster_version = None,
+            // The engine ignores this entry, and asks for the same wait again.
+            (Self::NeverGivesUp, Entry::GateFailed { .. }) => return Entry::FellSilent { members: BTreeMap::new() },
+            _ => {}
+        }
+        entry
+    }
+
     /// What the engine says, broken.
     pub fn change_directive<'p>(self, directive: Directive<'p>, stop_asked: bool) -> Directive<'p> {
         match (self, directive) {
-            (Self::NoGatesAfter, Directive::Await { step, stage: GateStage::After, gates })
-                if matches!(step.action, Action::Member(_)) =>
-            {
-                let gates = gates.into_iter().filter(|_| false).collect();
-                Directive::Await { step, stage: GateStage::After, gates }
-            }
             (Self::StopWhileDown, Directive::Perform { step, .. })
                 if stop_asked && matches!(step.action, Action::ReplaceData(_)) =>
             {

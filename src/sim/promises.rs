@@ -7,6 +7,7 @@ use crate::sim::controller::Command;
 use crate::sim::raft::{FRESH, UNDECIDED};
 use crate::sim::replace_promises::Replacing;
 use crate::sim::settings::will_bear;
+use crate::sim::truth::Truth;
 use crate::sim::world::{MOST_MEMBERS, MemberNo, ReleaseNo, World};
 
 /// What a controller has looked at holds for so long. Longer than the waits that may lie between a look and a stop.
@@ -28,8 +29,6 @@ pub struct InHand {
     pub revision: u64,
     pub instruction: u32,
     pub holds: bool,
-    /// Members whose step is done.
-    pub done: usize,
     /// The members' list as it was.
     pub listed: Listed,
     /// Members that this run told to stop, and those whose step was done since.
@@ -38,14 +37,7 @@ pub struct InHand {
     /// All members were stopped, and have not all come back.
     pub all_stopped: bool,
     /// What the look showed that ended a wait in vain, while nothing was done since.
-    pub seen: Option<SeenThen>,
-}
-
-/// Members that were up or could not be asked, and those that answered and were healthy.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct SeenThen {
-    pub up: [bool; MOST_MEMBERS],
-    pub well: [bool; MOST_MEMBERS],
+    pub seen: Option<Truth>,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -147,57 +139,52 @@ impl World {
     }
 
     /// Why a member may not be stopped, by the truth of this moment.
-    fn why_not_stop(&self, stopped: MemberNo, listed: Listed) -> Option<String> {
-        let leader = self.leader();
-        let ahead = leader.map_or(0, |leader| self.members[leader].data.commit);
+    fn why_not_stop(&self, truth: &Truth, stopped: MemberNo, listed: Listed) -> Option<String> {
+        let leader = truth.leader;
+        let ahead = leader.map_or(0, |leader| truth.members[leader].commit);
         let mut ready = 0;
-        for no in (0..self.members.len()).filter(|&no| no != stopped) {
-            let member = &self.members[no];
-            if !member.serves() {
-                return Some(format!("{} does not serve", member.name));
+        for no in (0..truth.members.len()).filter(|&no| no != stopped) {
+            let (name, member) = (&self.members[no].name, &truth.members[no]);
+            if !member.serves {
+                return Some(format!("{name} does not serve"));
             }
-            if !self.is_healthy(no) || member.node().and_then(|node| node.leader) != leader {
-                return Some(format!("{} has no leader, or another one", member.name));
+            if !member.is_healthy || member.follows != leader {
+                return Some(format!("{name} has no leader, or another one"));
             }
-            let behind = (ahead.saturating_sub(member.data.commit)) as u64 * self.scale;
+            let behind = (ahead.saturating_sub(member.commit)) as u64 * self.scale;
             if behind > QUORUM_LAG.0 {
-                return Some(format!("{} is {behind} entries behind", member.name));
+                return Some(format!("{name} is {behind} entries behind"));
             }
             ready += 1;
         }
-        if ready < self.quorum() {
-            return Some(format!("{ready} of {} voters would serve", self.voters()));
+        if ready < truth.quorum() {
+            return Some(format!("{ready} of {} voters would serve", truth.voters));
         }
-        if self.listed() != listed {
+        if truth.listed != listed {
             return Some("the list of members is not the one of the plan".to_owned());
         }
-        self.alarm.map(|(no, kind)| format!("alarm {kind} on {}", self.members[no].name))
+        truth.alarm.map(|(no, kind)| format!("alarm {kind} on {}", self.members[no].name))
     }
 
     /// Why the others would not serve without a member that is not well itself.
-    fn why_no_quorum(&self, stopped: MemberNo) -> Option<String> {
-        let ready = (0..self.members.len()).filter(|&no| no != stopped && self.is_healthy(no)).count();
-        (ready < self.quorum()).then(|| format!("{ready} of {} voters would serve", self.voters()))
+    fn why_no_quorum(truth: &Truth, stopped: MemberNo) -> Option<String> {
+        let ready = (0..truth.members.len()).filter(|&no| no != stopped && truth.members[no].is_healthy).count();
+        (ready < truth.quorum()).then(|| format!("{ready} of {} voters would serve", truth.voters))
     }
 
     /// The gates before a member's step hold, by what the controller has seen just now.
-    pub fn note_ready(&mut self, member: MemberNo, hand: &InHand, others: Others) {
+    pub fn note_ready(&mut self, member: MemberNo, truth: &Truth, hand: &InHand, others: Others) {
         let wrong = match others {
-            Others::Well => self.why_not_stop(member, hand.listed),
-            Others::HoldQuorum => self.why_no_quorum(member),
+            Others::Well => self.why_not_stop(truth, member, hand.listed),
+            Others::HoldQuorum => Self::why_no_quorum(truth, member),
         };
-        let led = self.leader() == Some(member);
-        self.promises.ready = Some(Ready { member, at: self.now, wrong, led, others });
+        let led = truth.leader == Some(member);
+        self.promises.ready = Some(Ready { member, at: truth.at, wrong, led, others });
         self.promises.handed_over = None;
     }
 
-    pub fn note_hand_over(&mut self, member: MemberNo) {
-        let term = self.leader().map_or(0, |leader| self.members[leader].data.term);
-        self.promises.handed_over = Some((member, term));
-    }
-
     /// A controller is about to stop a member that runs, to change its binary from one release to another.
-    pub fn check_stop(&mut self, no: MemberNo, to: ReleaseNo, hand: &InHand) {
+    pub fn check_stop(&mut self, no: MemberNo, to: ReleaseNo, hand: &InHand, observed: &Truth) {
         let name = self.members[no].name.clone();
         if let Some(what) = self.wrong_with_readiness(no) {
             self.break_promise("quorum", format!("{name} is stopped, and {what}"));
@@ -205,7 +192,9 @@ impl World {
         self.check_only_one(no);
         self.check_order(no, to);
         let Some(runs) = self.members[no].runs() else { return };
-        if runs == to && self.members[no].binary == Some(to) {
+        // The controller learns the version from the member itself.
+        let was_seen_at_target = observed.members[no].answers && observed.members[no].runs == Some(to);
+        if was_seen_at_target && runs == to && self.members[no].binary == Some(to) {
             self.break_promise("no-needless-restart", format!("{name} runs what is declared, and is stopped"));
         }
         self.check_rung(no, to);

@@ -1,8 +1,8 @@
 //! Raft as far as it matters here: each member's log, terms and votes, elections, replication and commit. What etcd does
 //! with a log that lost entries which were committed once (a copy from the past) is modeled as it was seen to do.
 
+use crate::sim::backups::Saved;
 use crate::sim::member::Member;
-use crate::sim::restore_effects::Saved;
 use crate::sim::world::{MOST_MEMBERS, MemberNo, TICK, World};
 use crate::units::Minor;
 
@@ -53,6 +53,8 @@ pub struct Data {
     pub seen: Option<Minor>,
     /// The oldest minor whose entries are in the log since the last raft snapshot, in the form that this minor writes.
     pub oldest_form: Option<Minor>,
+    /// The commit index at its newest raft snapshot. `None` once a member has written its attributes, which the log does not model.
+    pub snapshot: Option<usize>,
     /// The version of its storage, where a release that knows one runs on it.
     pub storage: Option<Minor>,
     /// Which replacement of the whole cluster's data it comes from; 0 where it has always been this member's.
@@ -75,6 +77,7 @@ impl Data {
             commit: 1,
             seen: Some(minor),
             oldest_form: None,
+            snapshot: None,
             storage: None,
             origin: 0,
             cluster: 0,

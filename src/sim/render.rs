@@ -1,14 +1,12 @@
-//! What the product sees of the model: an `Inventory` for the planner, a `Look` for the gates. Both are made of the truth
+//! What the product sees of the model: an `Inventory` for the planner, answers for the gates. Both are made of the truth
 //! as far as it can be seen; what cannot be reached is unknown.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::execute::gates::Look;
 use crate::observe::inventory::{
     Alarm, BinaryFacts, DataDirFacts, Device, Elsewhere, EtcdFacts, EtcdProcess, HashKv, HostFacts, Inventory,
     ListedMember, ListedMembers, MemberFacts, MemberView, RollbackPointFacts, Seen, SnapFile, UnitFacts,
 };
-use crate::plan::model::Gate;
 use crate::sim::beside::{point_path, run_id};
 use crate::sim::member::{Member, Point};
 use crate::sim::raft::UNDECIDED;
@@ -20,12 +18,13 @@ use crate::units::{Bytes, ClusterId, MemberId, MemberName, RaftIndex, RaftTerm, 
 /// Members that somebody adds have ids from here on.
 const ADDED: u64 = 0xdead_0000;
 
+pub const ARCH: &str = "amd64";
+pub const BINARY: &str = "/usr/bin/etcd";
 pub const DATA_DIR: &str = "/var/lib/etcd";
 
 /// Keeps between two looks what is the same in both.
 #[derive(Default)]
 pub struct Renderer {
-    look: Look,
     listed: Option<(crate::sim::promises::Listed, ListedMembers)>,
 }
 
@@ -149,58 +148,15 @@ impl Renderer {
         }
         let members = listed(world);
         self.listed = Some((now, members.clone()));
-        self.look.members.clear();
         members
     }
 
-    /// The look that was taken last.
-    pub fn last(&self) -> &Look {
-        &self.look
-    }
-
-    /// How far a member was when it was seen last.
-    pub fn raft_index(&self, world: &World, no: MemberNo) -> Option<RaftIndex> {
-        let facts = self.look.members.get(&world.members[no].name)?.known()?;
-        facts.raft_applied_index.or(facts.raft_index)
-    }
-
-    /// One look at all members.
-    pub fn look(&mut self, world: &World, gates: &[Gate]) -> &Look {
-        let members = self.members(world);
-        for (no, member) in world.members.iter().enumerate() {
-            let answers = world.answers(no);
-            match self.look.members.get_mut(&member.name) {
-                Some(Seen::Known(facts)) if answers => refresh(world, no, facts),
-                Some(Seen::Unknown { .. }) if !answers => {}
-                _ => {
-                    let seen = if answers {
-                        Seen::Known(etcd(world, no, &members))
-                    } else {
-                        Seen::Unknown { why: silence(world, no) }
-                    };
-                    self.look.members.insert(member.name.clone(), seen);
-                }
-            }
-        }
-        self.processes(world, gates);
-        &self.look
-    }
-
-    /// The process of each member that a gate is about.
-    fn processes(&mut self, world: &World, gates: &[Gate]) {
-        self.look.dead.clear();
-        self.look.running.clear();
-        for gate in gates {
-            let Gate::RunsVersion { member: name, .. } = gate else { continue };
-            let Some(no) = number_of(world, name).filter(|&no| world.reachable(no)) else { continue };
-            match world.members[no].runs() {
-                Some(release) => {
-                    self.look.running.insert(name.clone(), world.releases[release].digest);
-                }
-                None => {
-                    self.look.dead.insert(name.clone());
-                }
-            }
+    /// What a member reports about itself.
+    pub fn answer(&mut self, world: &World, no: MemberNo) -> Seen<EtcdFacts> {
+        if world.answers(no) {
+            Seen::Known(etcd(world, no, &self.members(world)))
+        } else {
+            Seen::Unknown { why: silence(world, no) }
         }
     }
 
@@ -269,7 +225,7 @@ fn host(world: &World, no: MemberNo, runtime: &Runtime) -> HostFacts {
     let process = member.process.as_ref().map(|process| EtcdProcess {
         pid: process.pid,
         started: u64::from(process.pid),
-        exe: "/usr/bin/etcd".to_owned(),
+        exe: BINARY.to_owned(),
         suspended: false,
         exe_replaced: member.binary != Some(process.release),
         exe_sha256: Some(world.releases[process.release].digest),
@@ -285,7 +241,7 @@ fn host(world: &World, no: MemberNo, runtime: &Runtime) -> HostFacts {
     HostFacts {
         client_certificate: None,
         hostname: format!("db{no}"),
-        arch: "amd64".to_owned(),
+        arch: ARCH.to_owned(),
         os: "Debian GNU/Linux 12 (bookworm)".to_owned(),
         systemd,
         unit: systemd.then(|| unit(member.unit_enabled, process.is_some())),
@@ -369,7 +325,7 @@ fn facts(world: &World, no: MemberNo) -> MemberFacts {
     let binary = member.binary.map(|release| &world.releases[release]);
     MemberFacts {
         binary: BinaryFacts {
-            path: "/usr/bin/etcd".to_owned(),
+            path: BINARY.to_owned(),
             read_only: false,
             with_etcdctl: false,
             package: None,

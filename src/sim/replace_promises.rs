@@ -5,6 +5,7 @@ use crate::plan::model::{Kind, Plan, Replacement, ReplacementKind, ReplacementPh
 use crate::sim::beside::run_number;
 use crate::sim::controller::Sim;
 use crate::sim::member::Member;
+use crate::sim::render::number_of;
 use crate::sim::world::{MemberNo, World};
 
 /// Index, revision and digest of a state.
@@ -128,6 +129,38 @@ impl World {
 }
 
 impl Sim {
+    /// Nothing was replaced yet: whoever was stopped and can be reached runs again.
+    pub(super) fn check_started_again(&mut self, stopped: &[MemberNo]) {
+        let world = &self.world;
+        let is_left = |no: &&MemberNo| {
+            let excused = world.promises.excused[**no] || world.promises.felled[**no] || !world.reachable(**no);
+            let member = &world.members[**no];
+            let runs = member.binary.is_some_and(|release| world.could_run(**no, release));
+            member.process.is_none() && runs && !excused
+        };
+        if let Some(&no) = stopped.iter().find(is_left) {
+            let what = format!("not all members stopped, and {} was not started again", world.members[no].name);
+            self.world.break_promise("left-down", what);
+        }
+    }
+
+    /// By the truth of the model: the newest of the copies.
+    pub(super) fn goal(&self, note: &Replacement) -> Option<Mark> {
+        match note.kind {
+            ReplacementKind::Rollback => {
+                let copies = note.members.iter().filter_map(|(name, member)| {
+                    let no = number_of(&self.world, name)?;
+                    self.world.point_at(no, &member.copy_of.as_ref()?.data)
+                });
+                let newest = copies.max_by_key(|point| (point.data.last().term, point.data.log.len()))?;
+                let applied = newest.data.applied();
+                Some((newest.data.commit, applied.revision, applied.digest))
+            }
+            ReplacementKind::Readd => None,
+            ReplacementKind::Restore => self.saved.map(|saved| (1, saved.revision, saved.digest)),
+        }
+    }
+
     /// All members of the replacement serve: they hold the same, with all that was to be kept, and what they had before lies
     /// aside.
     pub(super) fn check_replaced(&mut self, plan: &Plan) {

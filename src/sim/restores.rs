@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 
 use crate::plan::model::{Proof, RestoreSource, SavedV2, SavedV3};
 use crate::plan::restore::Begin;
+use crate::sim::backups::Saved;
 use crate::sim::controller::{Applied, Command, Halt, Sim};
-use crate::sim::restore_effects::Saved;
 use crate::sim::world::TICK;
 use crate::units::{Bytes, Revision};
 

@@ -84,6 +84,8 @@ pub struct Scenario {
     pub saves_plans: bool,
     /// Whether the backup has v2 keys beside those of v3.
     pub saves_v2: bool,
+    /// Whether systemd runs the members.
+    pub is_supervised: bool,
 }
 
 /// Draws everything.
@@ -143,7 +145,11 @@ pub fn draw(seed: u64, weather: Weather, history: bool, work: Work) -> (Scenario
         Work::Upgrade | Work::Climb | Work::Descent => world.faults = faults,
         Work::Rollback | Work::Restore => later_faults = faults,
     }
-    (Scenario { cluster, targets, pins, upgrade_dies_at, fuses, later_faults, saves_plans, saves_v2 }, world)
+    let is_supervised = matches!(cluster.runtime, Runtime::Systemd(_));
+    (
+        Scenario { is_supervised, cluster, targets, pins, upgrade_dies_at, fuses, later_faults, saves_plans, saves_v2 },
+        world,
+    )
 }
 
 /// Whether a swap of the binary leads back over the rung above this line. The model has one list of members for good: a rung
@@ -344,7 +350,6 @@ fn world(
             ..Promises::default()
         },
         history,
-        generation: 0,
         rng,
     };
     for no in 0..members {

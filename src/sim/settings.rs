@@ -1,13 +1,11 @@
 //! The file that sets a member's options, in the model: what `execute/settings.rs` does to it, and what a binary makes of it.
 
-use crate::journal::{Detail, EffectResult};
 use crate::knowledge::{FlagKind, FlagState, Replacement, Rung};
 use crate::observe::inventory::OptionFact;
 use crate::observe::options::Sources;
-use crate::observe::settings::{KEPT_SETTINGS_FORMAT, KeptSettings, SettingsChange, SettingsFile, SettingsKind};
+use crate::observe::settings::{FileEdit, KeptSettings, SettingsChange, SettingsFile, SettingsKind};
+use crate::runtime::{KeepSettings, Refusal, SettingsState};
 use crate::settings::FEATURE_GATES;
-use crate::sim::controller::Sim;
-use crate::sim::effects::{Tried, done, skipped, tried};
 use crate::sim::rng::Rng;
 use crate::sim::scenario::KNOWLEDGE;
 use crate::sim::world::{MemberNo, Release, ReleaseNo, World};
@@ -106,54 +104,40 @@ pub fn draw_for_descent(seed: u64, releases: &[Release]) -> String {
     if newer.is_empty() || !rng.percent(60) { String::new() } else { newer.swap_remove(rng.index(newer.len())) }
 }
 
-impl Sim {
-    pub(super) fn rewrite_settings(
-        &mut self,
-        no: MemberNo,
-        versions: (&Version, &Version),
-        change: Option<&SettingsChange>,
-    ) -> Tried<EffectResult> {
-        let Some(change) = change else { return Ok(Ok(skipped("no file of it changes"))) };
-        let changed = tried!(self.command(no, |world| world.lay_settings(no, versions, change)));
-        Ok(Ok(if changed { done(Detail::Nothing) } else { skipped("they are so already") }))
-    }
-}
-
 impl World {
-    fn lay_settings(
+    /// The text of the member's file after `edit`, or `None` if it is already in place. Keeps the old file if asked to.
+    pub(super) fn edited_settings(
         &mut self,
         no: MemberNo,
-        (from, to): (&Version, &Version),
-        change: &SettingsChange,
-    ) -> Result<bool, String> {
-        let full = self.disk_is_full(no);
-        let member = &mut self.members[no];
-        let mut changed = false;
-        for edit in &change.files {
-            let Some(file) = member.settings.files().into_iter().find(|file| file.path == edit.path) else {
-                return Err(format!("{} is not there", edit.path));
-            };
-            if file.sha256() == edit.after {
-                continue;
-            }
-            let after = edit.apply(&file.text).ok_or_else(|| format!("{} is another file by now", edit.path))?;
-            if full {
-                return Err("no space left on device".to_owned());
-            }
-            member.settings.kept.push(KeptSettings {
-                format: KEPT_SETTINGS_FORMAT,
-                member: member.name.clone(),
-                run: format!("{:012}", self.now),
-                version: from.clone(),
-                binary_stayed: from == to,
-                edit: edit.clone(),
-                args_before: change.args_before.clone(),
-                args: change.args.clone(),
-            });
-            member.settings.text = after;
-            changed = true;
+        edit: &FileEdit,
+        keep: Option<&KeepSettings>,
+    ) -> Result<Option<String>, Refusal> {
+        let files = self.members[no].settings.files();
+        let file = files.iter().find(|file| file.path == edit.path).ok_or(Refusal::Missing)?;
+        if file.sha256() == edit.after {
+            return Ok(None);
         }
-        Ok(changed)
+        let after = edit.apply(&file.text).ok_or(Refusal::Digest)?;
+        self.need_space(no)?;
+        if let Some(keep) = keep {
+            let note: KeptSettings = serde_json::from_str(&keep.note).map_err(|_| Refusal::Failed)?;
+            let kept = &mut self.members[no].settings.kept;
+            // A host names a kept file by its version and digest, so a newer one replaces it.
+            kept.retain(|other| other.version != note.version || other.edit.before != note.edit.before);
+            kept.push(note);
+        }
+        Ok(Some(after))
+    }
+
+    pub(super) fn place_settings(
+        &mut self,
+        no: MemberNo,
+        edit: &FileEdit,
+        keep: Option<&KeepSettings>,
+    ) -> Result<SettingsState, Refusal> {
+        let Some(text) = self.edited_settings(no, edit, keep)? else { return Ok(SettingsState::Already) };
+        self.members[no].settings.text = text;
+        Ok(SettingsState::Changed)
     }
 
     /// A controller starts a member: its binary knows every option that its files set.

@@ -58,13 +58,13 @@ const FOUND_LATE: [(&str, u64); 10] = [
     ("no-quorum-gate", 30),
     ("no-health-gate", 30),
     ("put-back-swallowed", 48),
-    ("settings-stay", 2_319),
+    ("settings-stay", 2_433),
     ("stop-at-once", 822),
-    ("old-looks", 704),
+    ("old-looks", 31),
     ("put-back-too-late", 2_459),
-    ("points-without-catch-up", 49),
-    ("no-joining-note", 139),
-    ("stop-while-down", 50),
+    ("points-without-catch-up", 73),
+    ("no-joining-note", 45),
+    ("stop-while-down", 359),
 ];
 
 /// And they are about something: rungs are completed, members put back, controllers die, ways are refused.
@@ -240,5 +240,26 @@ fn an_older_binary_starts_in_the_model_where_a_real_one_does() {
             rung.from,
             rung.to
         );
+    }
+}
+
+#[test]
+#[ignore]
+fn zz_explore() {
+    let var = |n: &str| std::env::var(n).unwrap_or_default();
+    let works =
+        [("u", Work::Upgrade), ("c", Work::Climb), ("b", Work::Rollback), ("r", Work::Restore), ("d", Work::Descent)];
+    let mutation = Mutation::ALL.iter().copied().find(|m| m.name() == var("M"));
+    let (from, n): (u64, u64) = (var("F").parse().unwrap_or(0), var("N").parse().unwrap_or(1));
+    for (l, work) in works.into_iter().filter(|(l, _)| var("W").contains(l)) {
+        let begun = Instant::now();
+        for seed in from..from + n {
+            let report = Trial { work, mutation, history: n == 1, ..Trial::new(seed) }.run();
+            report.history.iter().for_each(|line| println!("{line}"));
+            if let Some(b) = report.broken {
+                println!("{l} {seed} {}: {:.260}", b.promise, b.what);
+            }
+        }
+        println!("{l}: {:.0}/s", n as f64 / begun.elapsed().as_secs_f64());
     }
 }

@@ -111,8 +111,6 @@ pub struct World {
     pub instructions: u32,
     pub promises: Promises,
     pub history: History,
-    /// Changes whenever anything may have changed: looks are kept by it.
-    pub generation: u64,
 }
 
 impl World {
@@ -129,7 +127,6 @@ impl World {
     }
 
     fn tick(&mut self) {
-        self.generation += 1;
         self.bring_faults();
         for no in 0..self.members.len() {
             self.boot(no);
@@ -144,6 +141,14 @@ impl World {
         self.watch_versions();
         self.move_storage();
         self.check_cluster();
+    }
+
+    pub fn release(&self, version: &Version) -> Option<ReleaseNo> {
+        self.releases.iter().position(|release| release.version == *version)
+    }
+
+    pub fn release_of(&self, digest: Sha256) -> Option<ReleaseNo> {
+        self.releases.iter().position(|release| release.digest == digest)
     }
 
     pub fn reachable(&self, no: MemberNo) -> bool {
@@ -305,7 +310,9 @@ impl World {
     pub fn take_raft_snapshot(&mut self, no: MemberNo) {
         let running = self.members.iter().filter_map(Member::runs);
         let oldest = running.map(|release| self.releases[release].version.minor()).min();
-        self.members[no].data.oldest_form = oldest;
+        let data = &mut self.members[no].data;
+        data.oldest_form = oldest;
+        data.snapshot = Some(data.commit);
     }
 
     /// A member that comes up writes its attributes into the logs of all.
@@ -313,6 +320,7 @@ impl World {
         for member in &mut self.members {
             let oldest = member.data.oldest_form.map_or(minor, |oldest| oldest.min(minor));
             member.data.oldest_form = Some(oldest);
+            member.data.snapshot = None;
         }
     }
 
@@ -342,7 +350,6 @@ impl World {
             process.dies_at = None;
         }
         self.members[no].forget_restart();
-        self.generation += 1;
     }
 
     /// A person ends a process that hangs in its start or its stop.

@@ -1,16 +1,17 @@
 //! Creates members, and starts them together.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures_util::future::join_all;
 
 use crate::execute::ExecuteError;
+use crate::execute::clock::Clock;
+use crate::execute::environment::MemberHandle;
 use crate::execute::looks::Looks;
 use crate::execute::member;
-use crate::execute::world::MemberWorld;
 use crate::journal::{Detail, EffectResult, FailureCause};
 use crate::plan::model::{Action, CreateAction, Step};
-use crate::runtime::{Room, StartOutcome, StopOutcome, Templates, create, start, stop};
+use crate::runtime::{Room, StartOutcome, StopOutcome, Templates};
 use crate::units::{MemberName, one_line};
 
 use super::{NONE_CAME_UP, Performer, done};
@@ -24,7 +25,7 @@ const LONGEST_FAREWELL: Duration = Duration::from_secs(15);
 impl Performer<'_> {
     pub(super) async fn create(&self, action: &CreateAction) -> Result<EffectResult, ExecuteError> {
         let member = self.world.member(&action.member)?;
-        create(&member.host, &action.spec, &Templates::default()).await?;
+        member.runtime.create(&action.spec, &Templates::default()).await?;
         Ok(done(Detail::Nothing))
     }
 
@@ -43,7 +44,7 @@ impl Performer<'_> {
         let each = members.iter().map(async |name| {
             let member = self.world.member(name)?;
             let stop_timeout = self.world.cluster.rollout.stop_timeout.duration();
-            Ok::<_, ExecuteError>((name, start_one_of_all(name, member, stop_timeout).await?))
+            Ok::<_, ExecuteError>((name, start_one_of_all(self.world.clock, name, member, stop_timeout).await?))
         });
         let mut deaths = Vec::new();
         for outcome in join_all(each).await {
@@ -66,13 +67,14 @@ impl Performer<'_> {
 /// One that runs already may be on its way down: it answers no more, and ends in a moment. Then it is started again. So is one that
 /// its host has started before the binary was replaced that belongs to its data.
 async fn start_one_of_all(
+    clock: &dyn Clock,
     name: &MemberName,
-    member: &MemberWorld,
+    member: &MemberHandle<'_>,
     stop_timeout: Duration,
 ) -> Result<StartOutcome, ExecuteError> {
-    let begun = Instant::now();
+    let begun = clock.stopwatch();
     loop {
-        let outcome = start(&member.host, &member.site, CREATED_START_WATCH).await?;
+        let outcome = member.runtime.start(CREATED_START_WATCH).await?;
         let running = match &outcome {
             StartOutcome::Running(started) if started.already => Some(started),
             _ => None,
@@ -80,7 +82,7 @@ async fn start_one_of_all(
         if running.is_some_and(|started| started.exe_replaced) {
             member.client.close().await;
             if let StopOutcome::StillAlive { pid, waited, suspended } =
-                stop(&member.host, &member.site, stop_timeout, Room::Whatever).await?
+                member.runtime.stop(stop_timeout, Room::Whatever).await?
             {
                 return Err(ExecuteError::WouldNotStop { member: name.clone(), pid, waited, suspended });
             }
@@ -90,6 +92,6 @@ async fn start_one_of_all(
         if !runs_already || begun.elapsed() > LONGEST_FAREWELL || member.client.version().await.is_ok() {
             return Ok(outcome);
         }
-        tokio::time::sleep(CREATED_START_WATCH).await;
+        clock.sleep(CREATED_START_WATCH).await;
     }
 }

@@ -9,11 +9,12 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use tokio::sync::Mutex;
-use tokio::task::JoinHandle;
 
 use crate::execute::ExecuteError;
+use crate::execute::clock::TaskHandle;
 use crate::execute::compare;
 use crate::execute::downgrade;
+use crate::execute::environment::Environment;
 use crate::execute::event::Event;
 use crate::execute::logs::Logs;
 use crate::execute::looks::Looks;
@@ -25,14 +26,11 @@ use crate::execute::restore;
 use crate::execute::settings;
 use crate::execute::take_backup;
 use crate::execute::wait::millis;
-use crate::execute::world::World;
 use crate::execute::{first_write, raft_snapshots, v2_keys};
 use crate::journal::{Detail, Effect, EffectResult};
 use crate::plan::model::{Action, MemberAction, Operation, Plan, Step, StepId};
-use crate::runtime::{
-    FLUSH_DEADLINE, PreflightOutcome, PreparedSwap, RollbackPoint, discard_swap, flush_rollback_point,
-    seal_rollback_point,
-};
+use crate::runtime::{FLUSH_DEADLINE, PreflightOutcome, PreparedSwap, RollbackPoint};
+use crate::state::stamp_of;
 use crate::units::{Bytes, Hinted, MemberName, Version, one_line};
 
 /// How the failure begins where all members ended as they were started: none of them has served.
@@ -41,7 +39,7 @@ pub const NONE_CAME_UP: &str = "no member came up: ";
 /// Performs effects. Keeps between them only what makes a later one quicker; nothing that a resume would miss.
 pub struct Performer<'a> {
     pub(super) plan: &'a Plan,
-    pub(super) world: &'a World,
+    pub(super) world: &'a Environment<'a>,
     pub(super) run: &'a str,
     pub(super) events: &'a (dyn Fn(Event) + Send + Sync),
     /// Swaps that need one rename only.
@@ -57,14 +55,19 @@ pub struct Performer<'a> {
     /// When members were told to stop: from then on the cluster went on without them.
     pub(super) stopped_at: BTreeMap<MemberName, String>,
     /// Those that are on their way there: what could not be done, in words.
-    flushing: Vec<JoinHandle<Option<String>>>,
+    flushing: Vec<TaskHandle>,
     /// Held by whoever puts one there: a member whose disk is busy answers late, and the others need to be quick then.
     busy_disk: Arc<Mutex<()>>,
     logs: Logs,
 }
 
 impl<'a> Performer<'a> {
-    pub fn new(plan: &'a Plan, world: &'a World, run: &'a str, events: &'a (dyn Fn(Event) + Send + Sync)) -> Self {
+    pub fn new(
+        plan: &'a Plan,
+        world: &'a Environment<'a>,
+        run: &'a str,
+        events: &'a (dyn Fn(Event) + Send + Sync),
+    ) -> Self {
         Self {
             plan,
             world,
@@ -91,21 +94,22 @@ impl<'a> Performer<'a> {
     pub fn begin_flush(&mut self) {
         for (name, point) in std::mem::take(&mut self.unflushed) {
             let Ok(member) = self.world.member(&name) else { continue };
-            let (host, busy_disk) = (member.host.clone(), self.busy_disk.clone());
-            self.flushing.push(tokio::spawn(async move {
+            let (flush, seal) = (member.host.flush_rollback_point(&point), member.host.seal_rollback_point(&point));
+            let busy_disk = self.busy_disk.clone();
+            self.flushing.push(self.world.clock.spawn(Box::pin(async move {
                 let _one_at_a_time = busy_disk.lock().await;
-                if let Err(error) = flush_rollback_point(&host, &point).await {
+                if let Err(error) = flush.await {
                     return Some(format!(
                         "the rollback point of {name} is not known to be on the disk yet: {error}",
                         error = error.with_inline_hints()
                     ));
                 }
-                let error = seal_rollback_point(&host, &point).await.err()?;
+                let error = seal.await.err()?;
                 Some(format!(
                     "the rollback point of {name} has no digest by which a damage would be found: {error}",
                     error = error.with_inline_hints()
                 ))
-            }));
+            })));
         }
     }
 
@@ -131,7 +135,7 @@ impl<'a> Performer<'a> {
     pub async fn tidy(&mut self) {
         for name in std::mem::take(&mut self.prepared).into_keys() {
             let Ok(member) = self.world.member(&name) else { continue };
-            if let Err(error) = discard_swap(&member.host, &member.site.binary).await {
+            if let Err(error) = member.runtime.installer().discard_swap(&member.site.binary).await {
                 self.notice(format!(
                     "a new binary that was laid beside {} could not be removed: {error}",
                     member.site.binary,
@@ -187,6 +191,10 @@ impl<'a> Performer<'a> {
             },
         };
         result.unwrap_or_else(|error| EffectResult::from_error(&error, error.log()))
+    }
+
+    pub(super) fn timestamp(&self) -> String {
+        stamp_of(self.world.clock.wall().into())
     }
 
     pub(super) fn notice(&self, text: String) {

@@ -15,7 +15,7 @@ use crate::journal::{Detail, EffectResult};
 use crate::knowledge::Knowledge;
 use crate::observe::inventory::{OptionFact, OptionSource};
 use crate::plan::model::{Action, Step};
-use crate::runtime::{PREFLIGHT_DEADLINE, Preflight, PreflightOutcome, Program, Staged, preflight, stage};
+use crate::runtime::{PREFLIGHT_DEADLINE, Preflight, PreflightOutcome, Program, Staged};
 use crate::units::{Bytes, MemberName, Version};
 
 use super::{Performer, done};
@@ -87,7 +87,7 @@ impl Performer<'_> {
         wanted: &[String],
     ) -> Result<Vec<Staged>, ExecuteError> {
         let member = self.world.member(name)?;
-        let pin = pin(self.plan, version, &member.arch)?;
+        let pin = pin(self.plan, version, member.arch)?;
         let dir = self.world.release_dir(pin)?;
         let programs: Vec<Program> = pin
             .binaries
@@ -113,7 +113,7 @@ impl Performer<'_> {
                 stall_ms: Some(millis(TRANSFER_STALL)),
             });
         };
-        Ok(stage(&member.host, folder, version, &programs, &progress).await?)
+        Ok(member.runtime.installer().stage(folder, version, &programs, &progress).await?)
     }
 
     pub(super) async fn preflight(&mut self, step: &Step) -> Result<EffectResult, ExecuteError> {
@@ -181,12 +181,12 @@ impl Performer<'_> {
         let args = match changed {
             Some(changed) => changed.clone(),
             None => {
-                let facts = member.facts.as_ref().ok_or_else(|| ExecuteError::NotSeen { member: name.clone() })?;
+                let facts = member.facts.ok_or_else(|| ExecuteError::NotSeen { member: name.clone() })?;
                 let (at_start, options) = match &facts.next_start {
                     Some(next) => (&next.args, &next.options),
                     None => (&facts.args, &facts.options),
                 };
-                let variables = variables_as_arguments(options, version, &self.world.knowledge);
+                let variables = variables_as_arguments(options, version, self.world.knowledge);
                 at_start.iter().cloned().chain(variables).collect()
             }
         };
@@ -196,12 +196,12 @@ impl Performer<'_> {
         let try_out = Preflight {
             binary: gets.map_or_else(usual, |binary| binary.staged.clone()),
             sha256: gets.filter(|_| checked == Checked::Earlier).map(|binary| binary.new_sha256),
-            user: member.user.clone(),
+            user: member.user.map(str::to_owned),
             args,
-            unsupported_arch: self.world.knowledge.features(version).unsupported_arch(&member.arch).map(str::to_owned),
+            unsupported_arch: self.world.knowledge.features(version).unsupported_arch(member.arch).map(str::to_owned),
             wanted: version.clone(),
         };
-        Ok((preflight(&member.host, &try_out).await?, count))
+        Ok((member.runtime.installer().preflight(&try_out).await?, count))
     }
 }
 

@@ -1,0 +1,146 @@
+//! Everything outside the executor, as interfaces. [`super::live`] connects them to real hosts, and the simulator to its model.
+
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use futures_util::future::LocalBoxFuture;
+use tonic::async_trait;
+
+use crate::backup::{Assembled, BackupFile, Examined, Progress};
+use crate::etcd::{Comparison, EtcdAdmin, KeyDigest, PageMismatch};
+use crate::execute::ExecuteError;
+use crate::execute::availability::probe;
+use crate::execute::availability::{Answers, Away, Quiet, Stalled};
+use crate::execute::clock::Clock;
+use crate::execute::event::Event;
+use crate::journal::{Detail, Entry, Line};
+use crate::knowledge::Knowledge;
+use crate::observe::QuickOptions;
+use crate::observe::inventory::{EtcdFacts, MemberFacts, Seen};
+use crate::plan::model::{BackupAction, Plan, ReleasePin, RestoreAction, StepId};
+use crate::runtime::{MemberHost, MemberRuntime, Site};
+use crate::spec::model::Cluster;
+use crate::state::StateError;
+use crate::units::{MemberId, MemberName, Version};
+
+/// What the effects act on.
+pub(crate) struct Environment<'a> {
+    pub cluster: &'a Cluster,
+    pub knowledge: &'a Knowledge,
+    pub members: BTreeMap<MemberName, MemberHandle<'a>>,
+    /// The unpacked releases on the controller, by version and architecture.
+    pub release_dirs: &'a BTreeMap<(Version, String), PathBuf>,
+    pub clock: &'a dyn Clock,
+    pub observer: &'a dyn Observer,
+    pub backups: &'a dyn Backups,
+}
+
+/// One member's interfaces, and what was known about it when the plan was made.
+pub(crate) struct MemberHandle<'a> {
+    pub runtime: Box<dyn MemberRuntime + 'a>,
+    pub host: &'a dyn MemberHost,
+    pub client: &'a dyn EtcdAdmin,
+    pub arch: &'a str,
+    pub site: &'a Site,
+    /// `None` for a member that is to be created.
+    pub facts: Option<&'a MemberFacts>,
+    pub user: Option<&'a str>,
+    pub quiet: Quiet,
+}
+
+impl MemberHandle<'_> {
+    /// Closes all connections of ours to it, for it is about to be stopped: an open one makes newer versions wait a second.
+    /// None is made for the sake of availability while the answer lives.
+    pub async fn let_go(&self) -> Away {
+        self.client.close().await;
+        self.quiet.keep_away().await
+    }
+}
+
+impl<'a> Environment<'a> {
+    pub fn member(&self, name: &MemberName) -> Result<&MemberHandle<'a>, ExecuteError> {
+        self.members.get(name).ok_or_else(|| ExecuteError::UnknownMember { member: name.clone() })
+    }
+
+    pub fn clients(&self) -> BTreeMap<MemberName, &'a dyn EtcdAdmin> {
+        self.members.iter().map(|(name, member)| (name.clone(), member.client)).collect()
+    }
+
+    pub fn release_dir(&self, pin: &ReleasePin) -> Result<&PathBuf, ExecuteError> {
+        self.release_dirs
+            .get(&(pin.version.clone(), pin.arch.clone()))
+            .ok_or_else(|| ExecuteError::NoRelease { version: pin.version.clone(), arch: pin.arch.clone() })
+    }
+}
+
+/// Checks that involve all members at once.
+#[async_trait]
+pub(crate) trait Observer: Send + Sync {
+    /// What each member reports about itself.
+    async fn observe(&self, options: &QuickOptions<'_>) -> Vec<(MemberName, Seen<EtcdFacts>)>;
+    /// Compares the v3 keys of `others` with those of `reference`, each page at its own revision.
+    async fn compare_pages(
+        &self,
+        reference: &MemberName,
+        others: &[&MemberName],
+    ) -> Result<Comparison<KeyDigest, PageMismatch>, ExecuteError>;
+    /// Fails with the reason if the run has lost a host lock.
+    async fn check_locks(&self) -> Result<(), String>;
+}
+
+/// A backup that was taken and verified.
+pub(crate) struct StoredBackup {
+    pub dir: PathBuf,
+    /// For the journal.
+    pub detail: Detail,
+    /// Why older backups could not be removed.
+    pub prune_problem: Option<String>,
+}
+
+/// The backup that a run restores.
+#[derive(Clone, Copy)]
+pub(crate) struct OpenBackup<'a> {
+    pub snapshot: Option<&'a BackupFile>,
+    pub examined: &'a Examined,
+}
+
+/// The backups on the controller.
+#[async_trait]
+pub(crate) trait Backups: Send + Sync {
+    /// Takes and verifies a backup, and stores it under the ID of `run`.
+    async fn take(
+        &self,
+        plan: &Plan,
+        run: &str,
+        action: &BackupAction,
+        progress: &(dyn Fn(Progress) + Send + Sync),
+    ) -> Result<StoredBackup, ExecuteError>;
+    /// Those of `members` that the backup in `dir` records as removed.
+    async fn removed_members(&self, dir: &Path, members: &[MemberId]) -> Result<Vec<MemberId>, ExecuteError>;
+    /// Fails unless `id` is the backup that was opened for this run.
+    fn opened(&self, id: &str) -> Result<OpenBackup<'_>, ExecuteError>;
+    /// Builds a data directory for each member from a v2 backup, and stores them under the ID of `run`.
+    async fn assemble(&self, run: &str, action: &RestoreAction) -> Result<Vec<Assembled>, ExecuteError>;
+    /// What [`Self::assemble`] has stored for `run`.
+    fn assembled(&self, run: &str, action: &RestoreAction) -> Result<Option<Vec<Assembled>>, ExecuteError>;
+}
+
+/// The journal of the current run.
+pub(crate) trait JournalWriter: Send {
+    fn append(&mut self, entry: Entry) -> Result<Line, StateError>;
+}
+
+/// Measures what clients experience during a run. [`probe::Watcher`] documents the methods.
+#[async_trait]
+pub(crate) trait AvailabilityProbe: Send + Sync {
+    fn turn_to(&self, step: StepId);
+    fn end_step(&self, step: StepId) -> Option<Answers>;
+    fn stalled(&self) -> Option<(Stalled, Duration, Duration)>;
+    /// Sends live figures to the view until the future is dropped.
+    fn report<'e>(&self, events: Events<'e>) -> LocalBoxFuture<'e, Infallible>;
+    async fn end(&mut self, events: Events<'_>) -> probe::Seen;
+}
+
+pub(crate) type Events<'a> = &'a (dyn Fn(Event) + Send + Sync);

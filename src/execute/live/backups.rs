@@ -1,0 +1,178 @@
+//! Backups of a real cluster, stored in the folder that the spec names.
+
+use std::path::Path;
+use std::time::Duration;
+
+use futures_util::StreamExt as _;
+use futures_util::stream::FuturesUnordered;
+use time::OffsetDateTime;
+use tonic::async_trait;
+
+use crate::backup::{
+    Assembled, Assembly, LiveMember, Progress, Request, Source, Tools, TrialListens, V2Part, V3Compare, V3Part,
+    assemble, packed_set, removed_members, take_with_follower,
+};
+use crate::execute::ExecuteError;
+use crate::execute::environment::{Backups, OpenBackup, StoredBackup};
+use crate::execute::world::{RestoreWorld, World, pin};
+use crate::journal::Detail;
+use crate::knowledge::Feature;
+use crate::observe::login;
+use crate::plan::layout;
+use crate::plan::model::{BackupAction, Kind, Plan, RestoreAction};
+use crate::spec::model::Verify;
+use crate::units::{ClusterId, Hinted, MemberId, MemberName, Version};
+
+/// For finding a follower to compare a backup with. After that, the backup's source is used.
+const FOLLOWER_DEADLINE: Duration = Duration::from_secs(2);
+
+#[async_trait]
+impl Backups for World {
+    async fn take(
+        &self,
+        plan: &Plan,
+        run: &str,
+        action: &BackupAction,
+        progress: &(dyn Fn(Progress) + Send + Sync),
+    ) -> Result<StoredBackup, ExecuteError> {
+        let member = self.member(&action.member)?;
+        let pin = pin(plan, &action.tools, &member.arch)?;
+        let host_etcdctl = layout::staged(&self.cluster.runtime, &action.tools, "etcdctl");
+        let request = Request {
+            cluster: &self.cluster.name,
+            id: run,
+            dir: &self.cluster.backup.dir,
+            keep: self.cluster.backup.keep,
+            needed: &self.needed_backups,
+            before: Some(&plan.summary.to).filter(|_| plan.kind != Kind::Backup),
+            verify: action.verify,
+            source: Source {
+                name: &action.member,
+                host: &member.host,
+                client: &member.client,
+                cluster_id: cluster_id(plan)?,
+            },
+            v3: action.v3.as_ref().map(|v3| V3Part {
+                not_older_than: Some(v3.not_older_than),
+                compare: if v3.compare_by_hash_kv { V3Compare::HashKv } else { V3Compare::Digest },
+            }),
+            v2: action.v2.as_ref().map(|v2| V2Part { data_dir: &v2.data_dir, wal_dir: v2.wal_dir.as_deref() }),
+            tools: Tools {
+                version: &action.tools,
+                host_etcdctl: action.v2.is_some().then_some(host_etcdctl.as_str()),
+                local_release_dir: local_release(self, &action.tools, &pin.arch)?,
+                listens_on: listens_on(self, &action.tools),
+                login: login(&self.cluster.client),
+            },
+            now: OffsetDateTime::now_utc(),
+            progress,
+        };
+        let follower = follower(self, action, request.source.cluster_id).await;
+        let taken = take_with_follower(&request, follower).await?;
+        let manifest = taken.manifest;
+        let detail = Detail::Backup {
+            size: manifest.size(),
+            revision: manifest.v3.as_ref().map(|v3| v3.revision),
+            checks: manifest.checks.iter().map(ToString::to_string).collect(),
+            dir: taken.path.display().to_string(),
+            id: manifest.id,
+        };
+
+        Ok(StoredBackup {
+            dir: taken.path,
+            detail,
+            prune_problem: taken.prune_problem.map(|problem| problem.with_inline_hints()),
+        })
+    }
+
+    async fn removed_members(&self, dir: &Path, members: &[MemberId]) -> Result<Vec<MemberId>, ExecuteError> {
+        Ok(removed_members(dir, members).await?)
+    }
+
+    fn opened(&self, id: &str) -> Result<OpenBackup<'_>, ExecuteError> {
+        let restore = restore_of(self, id)?;
+        Ok(OpenBackup { snapshot: restore.opened.snapshot.as_ref(), examined: &restore.examined })
+    }
+
+    async fn assemble(&self, run: &str, action: &RestoreAction) -> Result<Vec<Assembled>, ExecuteError> {
+        let restore = restore_of(self, &action.backup)?;
+        let tools = Tools {
+            version: &action.version,
+            host_etcdctl: None,
+            local_release_dir: local_release(self, &action.version, &crate::artifact::Platform::of_controller().arch)?,
+            listens_on: listens_on(self, &action.version),
+            login: login(&self.cluster.client),
+        };
+        let members: Vec<(MemberName, Vec<String>)> =
+            action.members.iter().map(|(name, member)| (name.clone(), member.peer_urls.clone())).collect();
+        let out = packed_set::begin(&restore.packed_dir, run)?;
+        let set = assemble(&Assembly {
+            opened: &restore.opened,
+            examined: &restore.examined,
+            tools: &tools,
+            members: &members,
+            scratch: &self.scratch_dir,
+            out: &out,
+        })
+        .await?;
+        packed_set::save(&restore.packed_dir, run, &set).await?;
+        Ok(set)
+    }
+
+    fn assembled(&self, run: &str, action: &RestoreAction) -> Result<Option<Vec<Assembled>>, ExecuteError> {
+        Ok(packed_set::load(&restore_of(self, &action.backup)?.packed_dir, run)?)
+    }
+}
+
+fn restore_of<'w>(world: &'w World, wanted: &str) -> Result<&'w RestoreWorld, ExecuteError> {
+    let restore = world.restore.as_ref();
+    let opened = restore.map(|restore| restore.opened.kept.manifest.id.clone());
+    restore
+        .filter(|_| opened.as_deref() == Some(wanted))
+        .ok_or_else(|| ExecuteError::NoBackup { wanted: wanted.to_owned(), opened })
+}
+
+/// The first voting follower of the cluster to answer, other than the backup's source.
+async fn follower<'w>(world: &'w World, action: &BackupAction, cluster: ClusterId) -> Option<LiveMember<'w>> {
+    if action.v3.is_none() || action.verify == Verify::Hash {
+        return None;
+    }
+    let others = world.members.iter().filter(|(name, _)| **name != action.member);
+    let mut answers: FuturesUnordered<_> = others
+        .map(|(name, member)| async move {
+            let status = member.client.status().await.ok()?;
+            let follows = status.leader.is_some_and(|leader| leader != status.member_id);
+            (follows && status.cluster_id == cluster && !status.is_learner)
+                .then_some(LiveMember { name, client: &member.client })
+        })
+        .collect();
+    loop {
+        if let Some(follower) = tokio::time::timeout(FOLLOWER_DEADLINE, answers.next()).await.ok()?? {
+            return Some(follower);
+        }
+    }
+}
+
+fn cluster_id(plan: &Plan) -> Result<ClusterId, ExecuteError> {
+    plan.basis.cluster_id.ok_or(ExecuteError::NoCluster)
+}
+
+/// The release for the controller's architecture, on which the test restore runs. A backup without a test restore runs nothing
+/// here, and may only have the member's.
+fn local_release<'w>(world: &'w World, version: &Version, arch: &str) -> Result<&'w std::path::Path, ExecuteError> {
+    let own = crate::artifact::Platform::of_controller().arch;
+    [own, arch.to_owned()]
+        .into_iter()
+        .find_map(|arch| world.release_dirs.get(&(version.clone(), arch)))
+        .map(std::path::PathBuf::as_path)
+        .ok_or_else(|| ExecuteError::NoRelease { version: version.clone(), arch: arch.to_owned() })
+}
+
+/// Where a copy that runs under this version listens.
+fn listens_on(world: &World, version: &Version) -> TrialListens {
+    if world.knowledge.features(version).has(Feature::UnixClientSockets) {
+        TrialListens::UnixSocket
+    } else {
+        TrialListens::Loopback
+    }
+}

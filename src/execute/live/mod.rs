@@ -1,0 +1,130 @@
+//! Connects the driver to real hosts, etcd members, files and time.
+
+mod backups;
+
+use std::convert::Infallible;
+use std::time::Duration;
+
+use futures_util::future::LocalBoxFuture;
+use tonic::async_trait;
+
+use crate::etcd::{Comparison, KeyDigest, PageMismatch, compare_members};
+use crate::execute::availability::probe::{self, Watcher};
+use crate::execute::availability::{Answers, Stalled};
+use crate::execute::clock::SystemClock;
+use crate::execute::driver::{RunRecords, drive};
+use crate::execute::environment::{AvailabilityProbe, Environment, Events, JournalWriter, MemberHandle, Observer};
+use crate::execute::event::Event;
+use crate::execute::world::{MemberWorld, World};
+use crate::execute::{ExecuteError, StopSignal};
+use crate::journal::{Ending, Entry, Line};
+use crate::observe::inventory::{EtcdFacts, Seen};
+use crate::observe::{QuickOptions, quick};
+use crate::plan::model::{Plan, StepId};
+use crate::runtime::member_runtime;
+use crate::state::{JournalFile, Run, StateError};
+use crate::units::MemberName;
+
+/// Who runs this, for the journal.
+#[derive(Debug, Clone)]
+pub struct Controller {
+    pub who: String,
+    pub host: String,
+}
+
+/// Performs a plan to its end, and says how it ended.
+pub async fn execute(
+    plan: &Plan,
+    world: &World,
+    run: &Run,
+    controller: &Controller,
+    stop: StopSignal,
+    events: &(dyn Fn(Event) + Send + Sync),
+) -> Result<Ending, ExecuteError> {
+    let environment = Environment {
+        cluster: &world.cluster,
+        knowledge: &world.knowledge,
+        members: world.members.iter().map(|(name, member)| (name.clone(), handle(member))).collect(),
+        release_dirs: &world.release_dirs,
+        clock: &SystemClock,
+        observer: world,
+        backups: world,
+    };
+    let started = Entry::RunStarted {
+        run: run.id.clone(),
+        cluster: plan.cluster.to_string(),
+        plan: plan.digest(),
+        who: controller.who.clone(),
+        controller: controller.host.clone(),
+        pid: std::process::id(),
+    };
+    let mut journal = run.journal()?;
+    let mut watcher = Watcher::begin(plan, world);
+    let records = RunRecords { id: &run.id, started, journal: &mut journal, watcher: &mut watcher, events };
+    drive(plan, &environment, records, stop).await
+}
+
+fn handle(member: &MemberWorld) -> MemberHandle<'_> {
+    MemberHandle {
+        runtime: member_runtime(&member.host, &member.site),
+        host: &member.host,
+        client: &member.client,
+        arch: &member.arch,
+        site: &member.site,
+        facts: member.facts.as_ref(),
+        user: member.user.as_deref(),
+        quiet: member.quiet.clone(),
+    }
+}
+
+#[async_trait]
+impl Observer for World {
+    async fn observe(&self, options: &QuickOptions<'_>) -> Vec<(MemberName, Seen<EtcdFacts>)> {
+        quick(&self.clients(), options).await
+    }
+
+    async fn compare_pages(
+        &self,
+        reference: &MemberName,
+        others: &[&MemberName],
+    ) -> Result<Comparison<KeyDigest, PageMismatch>, ExecuteError> {
+        let mut clients = Vec::new();
+        for name in others {
+            clients.push(&self.member(name)?.client);
+        }
+        Ok(compare_members(&self.member(reference)?.client, &clients).await?)
+    }
+
+    async fn check_locks(&self) -> Result<(), String> {
+        self.locks.check().await
+    }
+}
+
+impl JournalWriter for JournalFile {
+    fn append(&mut self, entry: Entry) -> Result<Line, StateError> {
+        JournalFile::append(self, entry)
+    }
+}
+
+#[async_trait]
+impl AvailabilityProbe for Watcher {
+    fn turn_to(&self, step: StepId) {
+        Watcher::turn_to(self, step);
+    }
+
+    fn end_step(&self, step: StepId) -> Option<Answers> {
+        Watcher::end_step(self, step)
+    }
+
+    fn stalled(&self) -> Option<(Stalled, Duration, Duration)> {
+        Watcher::stalled(self)
+    }
+
+    fn report<'e>(&self, events: Events<'e>) -> LocalBoxFuture<'e, Infallible> {
+        Box::pin(self.teller().tell(events))
+    }
+
+    async fn end(&mut self, events: Events<'_>) -> probe::Seen {
+        Watcher::end(self, events).await
+    }
+}

@@ -1,0 +1,127 @@
+//! The description of a member to create, and the arguments that it starts with. Pure.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::answer::clean;
+use super::{KnownPaths, RuntimeError, Site, layout};
+use crate::spec::model::Runtime;
+use crate::units::{MemberName, Version, absolute};
+
+/// Options that follow from who the member is: a spec's settings cannot change them.
+const IDENTITY: &[&str] = &[
+    "name",
+    "data-dir",
+    "initial-cluster",
+    "initial-cluster-state",
+    "initial-cluster-token",
+    "config-file",
+    "version",
+];
+
+/// A member that is to be made.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct CreateSpec {
+    pub name: MemberName,
+    pub runtime: Runtime,
+    /// Which staged release it gets.
+    pub version: Version,
+    /// `/var/lib/etcd`, or `data` in the member's folder, unless said otherwise.
+    pub data_dir: Option<String>,
+    pub listen_client_urls: Vec<String>,
+    pub advertise_client_urls: Vec<String>,
+    pub listen_peer_urls: Vec<String>,
+    pub advertise_peer_urls: Vec<String>,
+    /// Every member of the new cluster with its peer URL.
+    pub initial_cluster: Vec<(MemberName, String)>,
+    pub token: String,
+    /// Declared options, by flag name without dashes. Of the URL options, these win.
+    pub settings: BTreeMap<String, String>,
+    /// Environment that the release needs on this host, such as ETCD_UNSUPPORTED_ARCH.
+    pub environment: BTreeMap<String, String>,
+    /// It tells systemd once it is ready (2.2 and later do).
+    #[serde(default)]
+    pub tells_ready: bool,
+    /// The user's own template of the unit: what was planned is what is written. The built-in one where there is none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unit_template: Option<UnitTemplate>,
+}
+
+/// The text of a template, and where it came from.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct UnitTemplate {
+    pub name: String,
+    pub text: String,
+}
+
+impl CreateSpec {
+    /// Where the member will live.
+    pub fn site(&self) -> Result<Site, RuntimeError> {
+        let layout = layout(&self.runtime);
+        let wal_dir = self.settings.get("wal-dir").filter(|dir| !dir.is_empty());
+        let wal_dir = wal_dir.map(|dir| absolute(dir, &layout.working_dir(&self.name)));
+        layout.site(
+            &self.name,
+            KnownPaths { binary: None, data_dir: self.data_dir.as_deref(), wal_dir: wal_dir.as_deref() },
+        )
+    }
+
+    /// Environment as `NAME=VALUE`, checked.
+    pub(super) fn environment(&self) -> Result<Vec<String>, RuntimeError> {
+        self.environment
+            .iter()
+            .map(|(name, value)| {
+                let plain =
+                    !name.is_empty() && name.bytes().all(|b| b.is_ascii_uppercase() || b.is_ascii_digit() || b == b'_');
+                if plain {
+                    one_line(format!("{name}={value}"))
+                } else {
+                    Err(wrong("variable", name, "is not a plain name"))
+                }
+            })
+            .collect()
+    }
+}
+
+/// The arguments of a new member. Each is one word, `--flag=value`, so that no value is taken for a flag.
+pub fn member_args(spec: &CreateSpec) -> Result<Vec<String>, RuntimeError> {
+    let initial: Vec<String> = spec.initial_cluster.iter().map(|(name, url)| format!("{name}={url}")).collect();
+    let mut options = vec![
+        ("name", spec.name.to_string()),
+        ("data-dir", spec.site()?.data_dir),
+        ("listen-client-urls", spec.listen_client_urls.join(",")),
+        ("advertise-client-urls", spec.advertise_client_urls.join(",")),
+        ("listen-peer-urls", spec.listen_peer_urls.join(",")),
+        ("initial-advertise-peer-urls", spec.advertise_peer_urls.join(",")),
+        ("initial-cluster", initial.join(",")),
+        ("initial-cluster-token", spec.token.clone()),
+        ("initial-cluster-state", "new".to_owned()),
+    ];
+    options.retain(|(name, _)| !spec.settings.contains_key(*name) || IDENTITY.contains(name));
+    for (name, value) in &spec.settings {
+        if IDENTITY.contains(&name.as_str()) {
+            return Err(wrong("setting", name, "follows from the member itself and cannot be set"));
+        }
+        let plain = name.starts_with(|c: char| c.is_ascii_alphanumeric())
+            && name.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'-');
+        if !plain {
+            return Err(wrong("setting", name, "is not the name of a flag"));
+        }
+        options.push((name, value.clone()));
+    }
+    options.into_iter().map(|(name, value)| one_line(format!("--{name}={value}"))).collect()
+}
+
+fn one_line(word: String) -> Result<String, RuntimeError> {
+    if word.chars().any(char::is_control) {
+        return Err(wrong("value", &word, "holds a control character"));
+    }
+    Ok(word)
+}
+
+pub(super) fn wrong(what: &'static str, value: &str, rule: &'static str) -> RuntimeError {
+    RuntimeError::Value { what, value: clean(&value.chars().take(200).collect::<String>()), rule }
+}

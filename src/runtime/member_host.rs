@@ -1,0 +1,166 @@
+//! The interface for a member's files on its host, which are the same under every runtime.
+
+use std::time::Duration;
+
+use futures_util::future::BoxFuture;
+use tonic::async_trait;
+
+use super::{
+    CopyProgress, CopyRequest, DataPaths, InPlace, KeepSettings, Laid, LaidReady, RaftSnapshot, Replaced,
+    RestoreRequest, RollbackPoint, RuntimeError, SettingsState, Site,
+};
+use crate::host::Host;
+use crate::observe::inventory::V2Entries;
+use crate::observe::settings::FileEdit;
+use crate::observe::wal::{self, WalTail};
+use crate::units::Bytes;
+
+/// Operations on settings files, data directories and rollback points. Each method is documented at the function of the same name
+/// in this module or on [`Host`].
+#[async_trait]
+pub(crate) trait MemberHost: Send + Sync {
+    fn label(&self) -> &str;
+    fn answers_within(&self) -> Duration;
+    fn be_ready(&self);
+    async fn ready_settings(&self, edit: &FileEdit, keep: &KeepSettings) -> Result<SettingsState, RuntimeError>;
+    async fn place_settings(&self, edit: &FileEdit, keep: &KeepSettings) -> Result<SettingsState, RuntimeError>;
+    async fn put_settings_back(&self, back: &FileEdit, kept: &str) -> Result<SettingsState, RuntimeError>;
+    async fn copy_data_dir(
+        &self,
+        site: &Site,
+        request: &CopyRequest,
+        deadline: Duration,
+        progress: CopyProgress<'_>,
+    ) -> Result<RollbackPoint, RuntimeError>;
+    /// The future borrows nothing, so that it can run in the background. It does nothing until it is polled.
+    fn flush_rollback_point(&self, point: &RollbackPoint) -> BoxFuture<'static, Result<(), RuntimeError>>;
+    /// Returns the same kind of future as [`Self::flush_rollback_point`].
+    fn seal_rollback_point(&self, point: &RollbackPoint) -> BoxFuture<'static, Result<(), RuntimeError>>;
+    async fn give_up_points(&self, run: &str, points: &[String]) -> Result<(), RuntimeError>;
+    async fn lay_ready(
+        &self,
+        to: DataPaths<'_>,
+        id: &str,
+        point: DataPaths<'_>,
+        deadline: Duration,
+        progress: CopyProgress<'_>,
+    ) -> Result<Laid, RuntimeError>;
+    async fn restore_beside(
+        &self,
+        site: &Site,
+        request: &RestoreRequest<'_>,
+        progress: CopyProgress<'_>,
+    ) -> Result<LaidReady, RuntimeError>;
+    async fn mark_replacement(&self, at: DataPaths<'_>, note: &str) -> Result<String, RuntimeError>;
+    async fn replace_data(&self, at: DataPaths<'_>, id: &str) -> Result<Replaced, RuntimeError>;
+    async fn unmark_replacement(&self, at: DataPaths<'_>) -> Result<(), RuntimeError>;
+    async fn look_at_data(&self, at: DataPaths<'_>, id: &str) -> Result<InPlace, RuntimeError>;
+    async fn set_data_aside(&self, at: DataPaths<'_>, id: &str) -> Result<Option<String>, RuntimeError>;
+    async fn database_is_missing(&self, site: &Site) -> Result<bool, RuntimeError>;
+    async fn newest_raft_snapshot(&self, site: &Site) -> Result<Option<RaftSnapshot>, RuntimeError>;
+    /// See [`wal::v2_entries`].
+    async fn wal_v2_entries(&self, tail: &WalTail<'_>, limit: Bytes) -> Option<V2Entries>;
+}
+
+#[async_trait]
+impl MemberHost for Host {
+    fn label(&self) -> &str {
+        Host::label(self)
+    }
+
+    fn answers_within(&self) -> Duration {
+        Host::answers_within(self)
+    }
+
+    fn be_ready(&self) {
+        Host::be_ready(self);
+    }
+
+    async fn ready_settings(&self, edit: &FileEdit, keep: &KeepSettings) -> Result<SettingsState, RuntimeError> {
+        super::ready_settings(self, edit, keep).await
+    }
+
+    async fn place_settings(&self, edit: &FileEdit, keep: &KeepSettings) -> Result<SettingsState, RuntimeError> {
+        super::place_settings(self, edit, keep).await
+    }
+
+    async fn put_settings_back(&self, back: &FileEdit, kept: &str) -> Result<SettingsState, RuntimeError> {
+        super::put_settings_back(self, back, kept).await
+    }
+
+    async fn copy_data_dir(
+        &self,
+        site: &Site,
+        request: &CopyRequest,
+        deadline: Duration,
+        progress: CopyProgress<'_>,
+    ) -> Result<RollbackPoint, RuntimeError> {
+        super::copy_data_dir(self, site, request, deadline, progress).await
+    }
+
+    fn flush_rollback_point(&self, point: &RollbackPoint) -> BoxFuture<'static, Result<(), RuntimeError>> {
+        let (host, point) = (self.clone(), point.clone());
+        Box::pin(async move { super::flush_rollback_point(&host, &point).await })
+    }
+
+    fn seal_rollback_point(&self, point: &RollbackPoint) -> BoxFuture<'static, Result<(), RuntimeError>> {
+        let (host, point) = (self.clone(), point.clone());
+        Box::pin(async move { super::seal_rollback_point(&host, &point).await })
+    }
+
+    async fn give_up_points(&self, run: &str, points: &[String]) -> Result<(), RuntimeError> {
+        super::give_up_points(self, run, points).await
+    }
+
+    async fn lay_ready(
+        &self,
+        to: DataPaths<'_>,
+        id: &str,
+        point: DataPaths<'_>,
+        deadline: Duration,
+        progress: CopyProgress<'_>,
+    ) -> Result<Laid, RuntimeError> {
+        super::lay_ready(self, to, id, point, deadline, progress).await
+    }
+
+    async fn restore_beside(
+        &self,
+        site: &Site,
+        request: &RestoreRequest<'_>,
+        progress: CopyProgress<'_>,
+    ) -> Result<LaidReady, RuntimeError> {
+        super::restore_beside(self, site, request, progress).await
+    }
+
+    async fn mark_replacement(&self, at: DataPaths<'_>, note: &str) -> Result<String, RuntimeError> {
+        super::mark_replacement(self, at, note).await
+    }
+
+    async fn replace_data(&self, at: DataPaths<'_>, id: &str) -> Result<Replaced, RuntimeError> {
+        super::replace_data(self, at, id).await
+    }
+
+    async fn unmark_replacement(&self, at: DataPaths<'_>) -> Result<(), RuntimeError> {
+        super::unmark_replacement(self, at).await
+    }
+
+    async fn look_at_data(&self, at: DataPaths<'_>, id: &str) -> Result<InPlace, RuntimeError> {
+        super::look_at_data(self, at, id).await
+    }
+
+    async fn set_data_aside(&self, at: DataPaths<'_>, id: &str) -> Result<Option<String>, RuntimeError> {
+        super::set_data_aside(self, at, id).await
+    }
+
+    async fn database_is_missing(&self, site: &Site) -> Result<bool, RuntimeError> {
+        super::database_is_missing(self, site).await
+    }
+
+    async fn newest_raft_snapshot(&self, site: &Site) -> Result<Option<RaftSnapshot>, RuntimeError> {
+        super::newest_raft_snapshot(self, site).await
+    }
+
+    async fn wal_v2_entries(&self, tail: &WalTail<'_>, limit: Bytes) -> Option<V2Entries> {
+        wal::v2_entries(self, tail, limit).await
+    }
+}

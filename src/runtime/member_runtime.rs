@@ -1,0 +1,82 @@
+//! The interfaces that every runtime implements, and the one place that selects a runtime.
+
+use std::time::Duration;
+
+use tonic::async_trait;
+
+use super::process::ProcessMember;
+use super::systemd::SystemdMember;
+use super::{
+    CreateSpec, Digest, Installer, LogCursor, LogLines, MemberNow, Room, RuntimeError, Service, Site, StartOutcome,
+    StopOutcome, Templates,
+};
+use crate::host::Host;
+use crate::spec::model::Runtime;
+use crate::units::MemberName;
+
+/// The life cycle of one member. A method without a comment is documented at the function of the same name in this module.
+#[async_trait]
+pub(crate) trait MemberRuntime: Send + Sync {
+    /// Changes what the member runs.
+    fn installer(&self) -> &dyn Installer;
+    /// Whether the member runs under an account of its own, which must own any data that is created for it.
+    fn has_service_account(&self) -> bool;
+    /// How long to watch a start, for a member that may take `ready_timeout` to serve.
+    fn start_watch(&self, ready_timeout: Duration) -> Duration;
+
+    async fn is_running(&self, digest: Digest) -> Result<MemberNow, RuntimeError>;
+    async fn stop(&self, timeout: Duration, room: Room) -> Result<StopOutcome, RuntimeError>;
+    async fn start(&self, watch: Duration) -> Result<StartOutcome, RuntimeError>;
+    async fn start_joining(&self, more: &[String], watch: Duration) -> Result<StartOutcome, RuntimeError>;
+    async fn end_joining(&self) -> Result<(), RuntimeError>;
+    /// Starts the services that were stopped together with a member that is already running again.
+    async fn start_dependents(&self) -> Result<(), RuntimeError>;
+    /// Returns the newest `limit` lines after `cursor`. An empty cursor only finds the end of the log.
+    async fn read_log(&self, cursor: &str, limit: u32) -> Result<LogLines, RuntimeError>;
+    async fn create(&self, spec: &CreateSpec, templates: &Templates) -> Result<(), RuntimeError>;
+    /// See [`super::remove_created`].
+    async fn remove(&self) -> Result<(), RuntimeError>;
+
+    async fn log_cursor(&self) -> Result<LogCursor, RuntimeError> {
+        self.read_log("", 1).await.map(|read| read.cursor)
+    }
+
+    async fn log_lines_since(&self, cursor: &LogCursor, limit: u32) -> Result<LogLines, RuntimeError> {
+        if cursor.0.is_empty() {
+            // Nothing was logged yet when it was first looked at.
+            return Ok(LogLines { lines: Vec::new(), cursor: self.log_cursor().await? });
+        }
+        self.read_log(&cursor.0, limit).await
+    }
+}
+
+/// The paths of a member that were observed or declared. The runtime supplies defaults for the others.
+#[derive(Clone, Copy)]
+pub(crate) struct KnownPaths<'a> {
+    pub binary: Option<&'a str>,
+    pub data_dir: Option<&'a str>,
+    pub wal_dir: Option<&'a str>,
+}
+
+/// Where a declared runtime keeps things on a host. No I/O.
+pub(crate) trait Layout {
+    fn store_dir(&self) -> Result<String, RuntimeError>;
+    fn site(&self, name: &MemberName, known: KnownPaths<'_>) -> Result<Site, RuntimeError>;
+    /// The directory against which etcd resolves relative paths.
+    fn working_dir(&self, name: &MemberName) -> String;
+}
+
+/// The runtime of the member at `site`.
+pub(crate) fn member_runtime<'a>(host: &'a Host, site: &'a Site) -> Box<dyn MemberRuntime + 'a> {
+    match &site.service {
+        Service::Systemd { unit } => Box::new(SystemdMember { host, site, unit }),
+        Service::Process { dir } => Box::new(ProcessMember { host, site, dir }),
+    }
+}
+
+pub(crate) fn layout(runtime: &Runtime) -> &dyn Layout {
+    match runtime {
+        Runtime::Systemd(systemd) => systemd,
+        Runtime::Process(process) => process,
+    }
+}

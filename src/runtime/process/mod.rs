@@ -1,0 +1,134 @@
+//! Members that run as plain processes, each in a folder of its own.
+
+use std::time::Duration;
+
+use tonic::async_trait;
+
+use super::answer::ask;
+use super::create::CREATE_DEADLINE;
+use super::service::{LAST_LINES, MARGIN, now, start_deadline, started, stopped};
+use super::site::check_path;
+use super::{
+    CreateSpec, Digest, Installer, KnownPaths, Layout, LogLines, MemberNow, MemberRuntime, Room, RuntimeError,
+    START_WATCH, Service, Site, StartOutcome, StopOutcome, Templates, log, member_args, scripts, staged_path,
+    store_dir,
+};
+use crate::host::Host;
+use crate::spec::model::Process;
+use crate::units::MemberName;
+
+impl Site {
+    /// A member of the process runtime. Its data is in its own folder unless said otherwise.
+    pub fn process(
+        runtime: &Process,
+        name: &MemberName,
+        data_dir: Option<&str>,
+        wal_dir: Option<&str>,
+    ) -> Result<Self, RuntimeError> {
+        let dir = format!("{}/{name}", check_path("folder", &runtime.dir)?);
+        let data_dir = match data_dir {
+            Some(data_dir) => check_path("data directory", data_dir)?,
+            None => format!("{dir}/data"),
+        };
+        let binary = format!("{dir}/etcd");
+        let wal_dir = wal_dir.map(|dir| check_path("WAL directory", dir)).transpose()?;
+        Ok(Self { service: Service::Process { dir }, binary, data_dir, wal_dir })
+    }
+}
+
+impl Layout for Process {
+    fn store_dir(&self) -> Result<String, RuntimeError> {
+        Ok(format!("{}/.quorate", check_path("folder", &self.dir)?))
+    }
+
+    fn site(&self, name: &MemberName, known: KnownPaths<'_>) -> Result<Site, RuntimeError> {
+        Site::process(self, name, known.data_dir, known.wal_dir)
+    }
+
+    fn working_dir(&self, name: &MemberName) -> String {
+        format!("{}/{name}", self.dir)
+    }
+}
+
+pub(super) struct ProcessMember<'a> {
+    pub host: &'a Host,
+    pub site: &'a Site,
+    pub dir: &'a str,
+}
+
+impl ProcessMember<'_> {
+    fn wal_dir(&self) -> &str {
+        self.site.wal_dir.as_deref().unwrap_or_default()
+    }
+}
+
+#[async_trait]
+impl MemberRuntime for ProcessMember<'_> {
+    fn installer(&self) -> &dyn Installer {
+        self.host
+    }
+
+    fn has_service_account(&self) -> bool {
+        false
+    }
+
+    /// A plain process does not report when it serves, so the watch always takes its whole time.
+    fn start_watch(&self, _ready_timeout: Duration) -> Duration {
+        START_WATCH
+    }
+
+    async fn is_running(&self, digest: Digest) -> Result<MemberNow, RuntimeError> {
+        now(&ask(self.host, scripts::NOW_PROCESS, &[self.dir, digest.word()], MARGIN).await?)
+    }
+
+    async fn stop(&self, timeout: Duration, room: Room) -> Result<StopOutcome, RuntimeError> {
+        let args = [self.dir, &hundredths(timeout), &self.site.data_dir, self.wal_dir(), room.word()];
+        stopped(&ask(self.host, scripts::STOP_PROCESS, &args, timeout.saturating_add(MARGIN)).await?)
+    }
+
+    async fn start(&self, watch: Duration) -> Result<StartOutcome, RuntimeError> {
+        self.start_joining(&[], watch).await
+    }
+
+    async fn start_joining(&self, more: &[String], watch: Duration) -> Result<StartOutcome, RuntimeError> {
+        if let Some(word) = more.iter().find(|word| word.contains('\n')) {
+            let value = word.chars().take(80).collect();
+            return Err(RuntimeError::Value { what: "argument", value, rule: "is of more than one line" });
+        }
+        let watched = hundredths(watch);
+        let mut args = vec![self.dir, &watched, LAST_LINES, &self.site.data_dir, self.wal_dir()];
+        args.extend(more.iter().map(String::as_str));
+        started(&ask(self.host, scripts::START_PROCESS, &args, start_deadline(watch)).await?)
+    }
+
+    /// The extra arguments were never written down.
+    async fn end_joining(&self) -> Result<(), RuntimeError> {
+        Ok(())
+    }
+
+    /// Nothing is stopped together with a plain process.
+    async fn start_dependents(&self) -> Result<(), RuntimeError> {
+        Ok(())
+    }
+
+    async fn read_log(&self, cursor: &str, limit: u32) -> Result<LogLines, RuntimeError> {
+        log::read(self.host, scripts::LOG_PROCESS, self.dir, cursor, limit).await
+    }
+
+    async fn create(&self, spec: &CreateSpec, _templates: &Templates) -> Result<(), RuntimeError> {
+        let staged = staged_path(&store_dir(&spec.runtime)?, &spec.version, "etcd");
+        // The plan's description decides what is written, not what was observed.
+        let data_dir = spec.site()?.data_dir;
+        let (words, environment) = (member_args(spec)?.join("\n"), spec.environment()?.join("\n"));
+        let args = [self.dir, &data_dir, &staged, &words, &environment];
+        ask(self.host, scripts::CREATE_PROCESS, &args, CREATE_DEADLINE).await.map(drop)
+    }
+
+    async fn remove(&self) -> Result<(), RuntimeError> {
+        ask(self.host, scripts::REMOVE_PROCESS, &[self.dir], CREATE_DEADLINE).await.map(drop)
+    }
+}
+
+fn hundredths(span: Duration) -> String {
+    (span.as_millis() / 10).to_string()
+}

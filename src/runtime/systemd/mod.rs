@@ -1,0 +1,166 @@
+//! Members that systemd runs.
+
+mod unit;
+
+pub use unit::{Templates, render_unit};
+
+use std::time::Duration;
+
+use tonic::async_trait;
+
+use self::unit::{check_user, systemd_quote};
+use super::answer::ask;
+use super::create::CREATE_DEADLINE;
+use super::service::{LAST_LINES, MARGIN, now, start_deadline, started, stopped};
+use super::site::{check_path, check_unit};
+use super::{
+    CreateSpec, Digest, Installer, KnownPaths, Layout, LogLines, MemberNow, MemberRuntime, Room, RuntimeError,
+    START_WATCH, Service, Site, StartOutcome, StopOutcome, log, scripts, staged_path, store_dir,
+};
+use crate::host::Host;
+use crate::observe::DEFAULT_DATA_DIR;
+use crate::spec::model::{Runtime, Systemd};
+use crate::units::MemberName;
+
+const UNIT_DIR: &str = "/etc/systemd/system";
+
+/// Programs of a release that a systemd member gets in its folder for binaries.
+const PROGRAMS: [&str; 2] = ["etcd", "etcdctl"];
+
+impl Site {
+    /// A member that systemd runs, as it was observed.
+    pub fn systemd(
+        runtime: &Systemd,
+        binary: &str,
+        data_dir: &str,
+        wal_dir: Option<&str>,
+    ) -> Result<Self, RuntimeError> {
+        Ok(Self {
+            service: Service::Systemd { unit: check_unit(&runtime.unit)?.to_owned() },
+            binary: check_path("binary", binary)?,
+            data_dir: check_path("data directory", data_dir)?,
+            wal_dir: wal_dir.map(|dir| check_path("WAL directory", dir)).transpose()?,
+        })
+    }
+}
+
+impl Layout for Systemd {
+    fn store_dir(&self) -> Result<String, RuntimeError> {
+        check_path("store_dir", &self.store_dir)
+    }
+
+    fn site(&self, _name: &MemberName, known: KnownPaths<'_>) -> Result<Site, RuntimeError> {
+        let binary = match known.binary {
+            Some(binary) => binary.to_owned(),
+            None => format!("{}/etcd", check_path("folder for binaries", &self.bin_dir)?),
+        };
+        Site::systemd(self, &binary, known.data_dir.unwrap_or(DEFAULT_DATA_DIR), known.wal_dir)
+    }
+
+    fn working_dir(&self, _name: &MemberName) -> String {
+        "/".to_owned()
+    }
+}
+
+pub(super) struct SystemdMember<'a> {
+    pub host: &'a Host,
+    pub site: &'a Site,
+    pub unit: &'a str,
+}
+
+#[async_trait]
+impl MemberRuntime for SystemdMember<'_> {
+    fn installer(&self) -> &dyn Installer {
+        self.host
+    }
+
+    fn has_service_account(&self) -> bool {
+        true
+    }
+
+    /// A unit of Type=notify reports when it serves, which ends the watch early.
+    fn start_watch(&self, ready_timeout: Duration) -> Duration {
+        ready_timeout
+    }
+
+    async fn is_running(&self, digest: Digest) -> Result<MemberNow, RuntimeError> {
+        now(&ask(self.host, scripts::NOW_SYSTEMD, &[self.unit, digest.word()], MARGIN).await?)
+    }
+
+    async fn stop(&self, timeout: Duration, room: Room) -> Result<StopOutcome, RuntimeError> {
+        let wal = self.site.wal_dir.as_deref().unwrap_or_default();
+        let args = [self.unit, &seconds(timeout), &self.site.data_dir, wal, room.word()];
+        stopped(&ask(self.host, scripts::STOP_SYSTEMD, &args, timeout.saturating_add(MARGIN)).await?)
+    }
+
+    async fn start(&self, watch: Duration) -> Result<StartOutcome, RuntimeError> {
+        let args = [self.unit, &seconds(watch), LAST_LINES];
+        started(&ask(self.host, scripts::START_SYSTEMD, &args, start_deadline(watch)).await?)
+    }
+
+    async fn start_joining(&self, more: &[String], watch: Duration) -> Result<StartOutcome, RuntimeError> {
+        ask(self.host, scripts::START_JOINING, &[self.unit, &in_a_unit(more)], MARGIN).await?;
+        self.start(watch).await
+    }
+
+    async fn end_joining(&self) -> Result<(), RuntimeError> {
+        ask(self.host, scripts::END_JOINING, &[self.unit], MARGIN).await.map(drop)
+    }
+
+    /// The start script leaves an active unit alone, and starts the units that its stop took down.
+    async fn start_dependents(&self) -> Result<(), RuntimeError> {
+        self.start(START_WATCH).await.map(drop)
+    }
+
+    async fn read_log(&self, cursor: &str, limit: u32) -> Result<LogLines, RuntimeError> {
+        log::read(self.host, scripts::LOG_SYSTEMD, self.unit, cursor, limit).await
+    }
+
+    async fn create(&self, spec: &CreateSpec, templates: &Templates) -> Result<(), RuntimeError> {
+        let Runtime::Systemd(systemd) = &spec.runtime else {
+            return Err(RuntimeError::Value {
+                what: "unit",
+                value: self.unit.to_owned(),
+                rule: "is not of a plain process",
+            });
+        };
+        let store = store_dir(&spec.runtime)?;
+        let staged = PROGRAMS.map(|program| staged_path(&store, &spec.version, program));
+        // The plan's description decides what is written, not what was observed.
+        let (unit, data_dir) = (systemd.unit.as_str(), spec.site()?.data_dir);
+        let text = templates.render_unit(spec)?;
+        let file = format!("{UNIT_DIR}/{unit}");
+        let bin_dir = check_path("folder for binaries", &systemd.bin_dir)?;
+        let mut args = vec![unit, &file, text.trim_end(), check_user(systemd)?, &data_dir, &bin_dir];
+        for (program, source) in PROGRAMS.iter().zip(&staged) {
+            args.extend([*program, source.as_str()]);
+        }
+        ask(self.host, scripts::CREATE_SYSTEMD, &args, CREATE_DEADLINE).await.map(drop)
+    }
+
+    async fn remove(&self) -> Result<(), RuntimeError> {
+        let value = self.site.binary.clone();
+        Err(RuntimeError::Value { what: "member", value, rule: "is run by systemd: quorate does not remove it" })
+    }
+}
+
+/// Whole seconds, at least one: what `timeout` takes everywhere.
+fn seconds(span: Duration) -> String {
+    span.as_millis().div_ceil(1000).max(1).to_string()
+}
+
+/// Words as a command line in a unit file has them.
+fn in_a_unit(words: &[String]) -> String {
+    words.iter().map(|word| systemd_quote(word, "%$")).collect::<Vec<_>>().join(" ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_unit_gets_each_argument_as_it_is() {
+        let words = ["--data-dir=/var/lib/my etcd".to_owned(), "--name=50%$x\"".to_owned()];
+        assert_eq!(in_a_unit(&words), r#""--data-dir=/var/lib/my etcd" "--name=50%%$$x\"""#);
+    }
+}

@@ -1,0 +1,357 @@
+//! The simulated etcd API: what members answer, and what requests do to the model.
+
+use std::time::Duration;
+
+use tonic::async_trait;
+
+use crate::etcd::{
+    Comparison, Consistency, EtcdAdmin, EtcdError, HashKv, KeyDigest, MemberList, PageMismatch, StatusAnswer,
+    V2Content, V2Key, V2Node, V2Tree, VersionAnswer,
+};
+use crate::execute::ExecuteError;
+use crate::execute::environment::Observer;
+use crate::execute::gates::Look;
+use crate::observe::QuickOptions;
+use crate::observe::inventory::{EtcdFacts, Seen};
+use crate::sim::bridge::{ActiveRun, Bridge, SimMember};
+use crate::sim::host::CONNECT_TIMEOUT;
+use crate::sim::mutation::Mutation;
+use crate::sim::render::fold;
+use crate::sim::world::{MemberNo, Release, TICK, World};
+use crate::spec::model::Toggle;
+use crate::units::{MemberId, MemberName, Minor, Revision, Sha256};
+
+/// How long a look takes, and one in which somebody does not answer at all.
+const LOOK_TAKES: u64 = 20;
+const LOOK_IN_VAIN_TAKES: u64 = 1500;
+
+/// Of a read through the quorum.
+const READ_TIMEOUT: u64 = 5000;
+
+/// The chance, in percent, that a batch of no-ops makes a member take a raft snapshot.
+const SNAPSHOT_CHANCE: u64 = 60;
+
+/// The v3 keys of a member whose writes have this digest.
+pub fn key_digest(revision: u64, digest: u64) -> KeyDigest {
+    KeyDigest { revision: Some(Revision(revision)), keys: revision, digest: Sha256::of(&digest.to_le_bytes()) }
+}
+
+/// The v2 keys of the same. Simulated clients use the v3 API where there is one, and otherwise overwrite one v2 key.
+pub fn v2_tree(release: &Release, revision: u64, digest: u64) -> V2Tree {
+    if release.v3 {
+        return V2Tree { index: 0, nodes: Vec::new() };
+    }
+    let node = V2Node::Value(u128::from(digest).to_le_bytes());
+    V2Tree { index: revision, nodes: vec![V2Key { path: "/key".into(), node, modified: revision, expires: false }] }
+}
+
+#[async_trait]
+impl Observer for Bridge<'_> {
+    async fn observe(&self, options: &QuickOptions<'_>) -> Vec<(MemberName, Seen<EtcdFacts>)> {
+        let in_vain = self.world(|world| (0..world.members.len()).any(|no| !world.reachable(no)));
+        self.pass(if in_vain { LOOK_IN_VAIN_TAKES } else { LOOK_TAKES }).await;
+        self.with(|run| {
+            let hides_version = run.is_rolling_back() && run.sim.mutated(Mutation::PutBackTooLate);
+            let sim = &mut *run.sim;
+            let mut answers = Vec::with_capacity(sim.world.members.len());
+            for (no, member) in sim.world.members.iter().enumerate() {
+                let mut seen = sim.renderer.answer(&sim.world, no);
+                if let Seen::Known(facts) = &mut seen {
+                    if options.health == Toggle::Off {
+                        facts.unhealthy = None;
+                    }
+                    if hides_version {
+                        facts.cluster_version = None;
+                    }
+                }
+                answers.push((member.name.clone(), seen));
+            }
+            run.observed = sim.world.truth();
+            if run.is_rolling_back() {
+                let look = Look { members: answers.iter().cloned().collect(), ..Look::default() };
+                run.notes.saw_no_leader = look.leader().is_none();
+            }
+            // The answers are on their way, and age while the controller is suspended.
+            run.maybe_suspend();
+            answers
+        })
+    }
+
+    /// Only needed after a compaction.
+    async fn compare_pages(
+        &self,
+        reference: &MemberName,
+        _others: &[&MemberName],
+    ) -> Result<Comparison<KeyDigest, PageMismatch>, ExecuteError> {
+        Err(self.unmodeled_request(reference.as_str(), "compare page by page").into())
+    }
+
+    /// A lock is held for as long as its controller lives.
+    async fn check_locks(&self) -> Result<(), String> {
+        Ok(())
+    }
+}
+
+impl Bridge<'_> {
+    /// Fails the seed, because a plan needs something that the model cannot do.
+    fn unmodeled_request(&self, endpoint: &str, request: &str) -> EtcdError {
+        self.world(|world| world.break_promise("modeled", format!("the model lacks the request `{request}`")));
+        EtcdError::Unsupported { endpoint: endpoint.to_owned(), request: request.to_owned() }
+    }
+
+    /// A linearizable read of this member: it has then applied all that was acknowledged before.
+    pub async fn read_through_quorum(&self, no: MemberNo) -> Result<(), EtcdError> {
+        let applied = |world: &World, no: MemberNo| world.members[no].data.applied().revision;
+        let wanted = self.world(|world| {
+            let leader = world.leader().filter(|_| world.is_healthy(no))?;
+            Some(applied(world, leader).max(world.acknowledged.1))
+        });
+        let has_caught_up = |world: &World| wanted.is_some_and(|wanted| applied(world, no) >= wanted);
+        self.wait_until(READ_TIMEOUT, |world| !world.answers(no) || has_caught_up(world)).await;
+        self.world(|world| {
+            if world.answers(no) && has_caught_up(world) {
+                return Ok(());
+            }
+            let (endpoint, deadline) = (world.members[no].name.to_string(), Duration::from_millis(READ_TIMEOUT));
+            Err(EtcdError::NoQuorum { endpoint, request: "Range".to_owned(), deadline })
+        })
+    }
+}
+
+impl<'a> SimMember<'a> {
+    /// One request. `answer` returns `None` if etcd refuses it.
+    async fn request<T>(
+        &self,
+        request: &str,
+        answer: impl FnOnce(&mut ActiveRun<'a>) -> Option<T> + Send,
+    ) -> Result<T, EtcdError> {
+        let is_reachable = self.bridge.world(|world| world.reachable(self.no));
+        self.bridge.pass(if is_reachable { LOOK_TAKES } else { CONNECT_TIMEOUT }).await;
+        let endpoint = || self.label.to_owned();
+        self.bridge.with(|run| {
+            if !run.sim.world.answers(self.no) {
+                return Err(EtcdError::Dial { endpoint: endpoint(), reason: "connection refused".to_owned() });
+            }
+            answer(run).ok_or_else(|| EtcdError::Refused {
+                endpoint: endpoint(),
+                request: request.to_owned(),
+                code: "FailedPrecondition".to_owned(),
+                said: "refused".to_owned(),
+            })
+        })
+    }
+
+    /// A request that changes the cluster. The controller may crash before or after it.
+    async fn propose(
+        &self,
+        request: &str,
+        act: impl FnOnce(&mut ActiveRun<'a>) -> bool + Send,
+    ) -> Result<(), EtcdError> {
+        self.bridge.instruction().await;
+        let result = self.request(request, |run| act(run).then_some(())).await;
+        self.bridge.instruction().await;
+        result
+    }
+
+    async fn facts(&self, request: &str) -> Result<EtcdFacts, EtcdError> {
+        let no = self.no;
+        self.request(request, |run| match run.sim.renderer.answer(&run.sim.world, no) {
+            Seen::Known(facts) => Some(facts),
+            Seen::Unknown { .. } => None,
+        })
+        .await
+    }
+
+    async fn digest_of_writes(&self, request: &str, revision: Revision) -> Result<u64, EtcdError> {
+        let no = self.no;
+        self.bridge.pass_between(1, 5 * TICK).await;
+        self.request(request, |run| run.sim.world.members[no].data.digest_at(revision.0)).await
+    }
+
+    fn unmodeled<T>(&self, request: &str) -> Result<T, EtcdError> {
+        Err(self.bridge.unmodeled_request(self.label, request))
+    }
+}
+
+#[async_trait]
+impl EtcdAdmin for SimMember<'_> {
+    fn deadline(&self) -> Duration {
+        Duration::from_millis(READ_TIMEOUT)
+    }
+
+    fn hash_deadline(&self) -> Duration {
+        self.deadline()
+    }
+
+    async fn close(&self) {}
+
+    async fn version(&self) -> Result<VersionAnswer, EtcdError> {
+        let facts = self.facts("/version").await?;
+        Ok(VersionAnswer {
+            server: facts.server_version,
+            cluster: facts.cluster_version,
+            storage: facts.storage_version,
+        })
+    }
+
+    async fn status(&self) -> Result<StatusAnswer, EtcdError> {
+        let facts = self.facts("Status").await?;
+        Ok(StatusAnswer {
+            member_id: facts.member_id,
+            cluster_id: facts.cluster_id,
+            revision: facts.revision.unwrap_or(Revision(0)),
+            version: facts.server_version.to_string(),
+            db_size: facts.db_size.unwrap_or_default(),
+            db_size_in_use: facts.db_size_in_use,
+            leader: facts.leader,
+            raft_index: facts.raft_index.unwrap_or_default(),
+            raft_term: facts.raft_term.unwrap_or_default(),
+            raft_applied_index: facts.raft_applied_index,
+            errors: Vec::new(),
+            is_learner: facts.is_learner,
+            storage_version: facts.storage_version.as_ref().map(ToString::to_string),
+            downgrade_to: facts.downgrade_to.filter(|_| !self.bridge.with(|run| run.notes.cancel_was_dropped)),
+        })
+    }
+
+    async fn member_list(&self) -> Result<MemberList, EtcdError> {
+        let facts = self.facts("MemberList").await?;
+        Ok(MemberList { cluster_id: facts.cluster_id, member_id: facts.member_id, members: facts.members.to_vec() })
+    }
+
+    async fn add_member(&self, _peer_urls: &[String]) -> Result<(), EtcdError> {
+        self.unmodeled("MemberAdd")
+    }
+
+    async fn remove_member(&self, _member: MemberId) -> Result<(), EtcdError> {
+        self.unmodeled("MemberRemove")
+    }
+
+    async fn move_leader(&self, to: MemberId) -> Result<(), EtcdError> {
+        let no = self.no;
+        self.propose("MoveLeader", |run| {
+            let world = &mut run.sim.world;
+            let heir = world.members.iter().position(|member| member.id == to);
+            heir.is_some_and(|heir| world.members[no].leads() && world.transfer_leadership(heir))
+        })
+        .await
+    }
+
+    /// The model validates a downgrade when it is enabled.
+    async fn downgrade_validate(&self, _target: Minor) -> Result<(), EtcdError> {
+        self.request("Downgrade", |_| Some(())).await
+    }
+
+    async fn downgrade_enable(&self, target: Minor) -> Result<(), EtcdError> {
+        let no = self.no;
+        self.propose("Downgrade", |run| run.sim.world.tell_downgrade(no, Some(target))).await
+    }
+
+    async fn downgrade_cancel(&self) -> Result<(), EtcdError> {
+        let no = self.no;
+        self.propose("Downgrade", |run| {
+            if run.sim.mutated(Mutation::CancelBelieved) {
+                run.notes.cancel_was_dropped = true;
+            } else {
+                run.sim.world.tell_downgrade(no, None);
+            }
+            // etcd answers success whether it was done or not.
+            true
+        })
+        .await
+    }
+
+    /// The no-ops are not added to the model's log. Each batch makes some members take a raft snapshot.
+    async fn raft_noops(&self, count: u64) -> (u64, Option<EtcdError>) {
+        let through = self.no;
+        self.bridge.pass_between(TICK, 50 * TICK).await;
+        let sent = self.propose("Alarm", |run| {
+            let world = &mut run.sim.world;
+            if !world.is_healthy(through) {
+                return false;
+            }
+            for no in 0..world.members.len() {
+                if world.is_healthy(no) && world.rng.percent(SNAPSHOT_CHANCE) {
+                    world.take_raft_snapshot(no);
+                }
+            }
+            true
+        });
+        match sent.await {
+            Ok(()) => (count, None),
+            Err(error) => (0, Some(error)),
+        }
+    }
+
+    async fn put(&self, _key: &[u8], _value: &[u8]) -> Result<Revision, EtcdError> {
+        self.unmodeled("Put")
+    }
+
+    async fn delete(&self, _key: &[u8]) -> Result<Revision, EtcdError> {
+        self.unmodeled("DeleteRange")
+    }
+
+    async fn linearizable_read(&self) -> Result<Revision, EtcdError> {
+        let no = self.no;
+        self.bridge.read_through_quorum(no).await?;
+        self.request("Range", |run| Some(Revision(run.sim.world.members[no].data.applied().revision))).await
+    }
+
+    async fn hash_kv(&self, revision: Revision) -> Result<HashKv, EtcdError> {
+        let hash = fold(self.digest_of_writes("HashKV", revision).await?);
+        Ok(HashKv { revision, hash, compact_revision: Revision(0) })
+    }
+
+    async fn digest_at(&self, revision: Option<Revision>) -> Result<KeyDigest, EtcdError> {
+        let revision = match revision {
+            Some(revision) => revision,
+            None => self.linearizable_read().await?,
+        };
+        Ok(key_digest(revision.0, self.digest_of_writes("Range", revision).await?))
+    }
+
+    async fn count_keys_at(&self, _revision: Revision) -> Result<u64, EtcdError> {
+        self.unmodeled("count keys at a revision")
+    }
+
+    async fn v2_tree(&self, consistency: Consistency) -> Result<V2Tree, EtcdError> {
+        let no = self.no;
+        if consistency == Consistency::Linearizable {
+            self.bridge.read_through_quorum(no).await?;
+        }
+        self.request("/v2/keys", |run| {
+            let world = &run.sim.world;
+            let applied = world.members[no].data.applied();
+            Some(v2_tree(&world.releases[world.members[no].runs()?], applied.revision, applied.digest))
+        })
+        .await
+    }
+
+    async fn v2_content(&self) -> Result<V2Content, EtcdError> {
+        self.unmodeled("list v2 content")
+    }
+
+    async fn v2_count(&self) -> Result<u64, EtcdError> {
+        Ok(self.facts("/v2/keys").await?.v2_keys.unwrap_or(0))
+    }
+
+    async fn v2_count_hidden(&self, _paths: &[String]) -> Result<u64, EtcdError> {
+        self.unmodeled("count hidden v2 keys")
+    }
+
+    async fn v2_digest(&self) -> Result<KeyDigest, EtcdError> {
+        Ok(self.v2_tree(Consistency::Linearizable).await?.digest())
+    }
+
+    async fn v2_delete_all(&self) -> Result<u64, EtcdError> {
+        self.unmodeled("delete v2 keys")
+    }
+
+    async fn v2_delete_hidden(&self, _paths: &[String]) -> Result<u64, EtcdError> {
+        self.unmodeled("delete hidden v2 keys")
+    }
+
+    async fn v2_delete_accounts(&self) -> Result<(), EtcdError> {
+        self.unmodeled("delete v2 accounts")
+    }
+}

@@ -1,0 +1,329 @@
+//! The simulated host: how commands reach it or fail to, and a member's settings and data on it.
+
+use std::time::Duration;
+
+use futures_util::future::BoxFuture;
+use tonic::async_trait;
+
+use crate::knowledge::RestoreMeans;
+use crate::observe::inventory::V2Entries;
+use crate::observe::settings::FileEdit;
+use crate::observe::wal::WalTail;
+use crate::plan::model::Action;
+use crate::runtime::{
+    CopyProgress, CopyRequest, DataPaths, InPlace, KeepSettings, Laid, LaidReady, MemberHost, RaftSnapshot, Refusal,
+    Replaced, RestoreRequest, RollbackPoint, RuntimeError, SettingsState, Site,
+};
+use crate::sim::beside::{point_path, run_number};
+use crate::sim::bridge::{ActiveRun, SimMember};
+use crate::sim::member::Point;
+use crate::sim::mutation::Mutation;
+use crate::sim::raft::{Data, UNDECIDED};
+use crate::sim::scenario::DATA_SIZE;
+use crate::sim::world::{MemberNo, World};
+use crate::units::{Bytes, RaftIndex};
+
+/// A command on a host that is not reached fails after so long.
+pub const CONNECT_TIMEOUT: u64 = 3000;
+
+impl World {
+    pub fn need_space(&self, no: MemberNo) -> Result<(), Refusal> {
+        if self.disk_is_full(no) { Err(Refusal::NoSpace) } else { Ok(()) }
+    }
+}
+
+impl<'a> SimMember<'a> {
+    /// One command on a host: it takes time, and may not get there, or not come back.
+    pub async fn command<T: Send>(
+        &self,
+        operation: &'static str,
+        act: impl FnOnce(&mut ActiveRun<'a>) -> Result<T, Refusal> + Send,
+    ) -> Result<T, RuntimeError> {
+        let no = self.no;
+        self.bridge.instruction().await;
+        self.connect(operation).await?;
+        let result = self.bridge.with(act);
+        let is_lost = self.bridge.world(|world| {
+            let Some(span) = world.loses_next[no].take() else { return false };
+            world.cut_until[no] = world.now + span;
+            true
+        });
+        if is_lost {
+            return Err(self.connection_lost(operation));
+        }
+        self.bridge.pass_between(2, 150).await;
+        self.bridge.instruction().await;
+        result.map_err(|refusal| self.refused(operation, refusal))
+    }
+
+    /// A command that needs only the world.
+    pub async fn change<T: Send>(
+        &self,
+        operation: &'static str,
+        act: impl FnOnce(&mut World) -> Result<T, Refusal> + Send,
+    ) -> Result<T, RuntimeError> {
+        self.command(operation, |run| act(&mut run.sim.world)).await
+    }
+
+    /// A command that changes nothing. It is not an instruction: a crash here is the same as a crash at the next one.
+    pub async fn query<T>(
+        &self,
+        operation: &'static str,
+        read: impl FnOnce(&ActiveRun<'a>) -> T + Send,
+    ) -> Result<T, RuntimeError> {
+        self.connect(operation).await?;
+        Ok(self.bridge.with(|run| read(run)))
+    }
+
+    /// Ends a command that has waited on the host.
+    pub async fn end_wait(&self, operation: &'static str) -> Result<(), RuntimeError> {
+        self.bridge.instruction().await;
+        self.check_reachable(operation)
+    }
+
+    async fn connect(&self, operation: &'static str) -> Result<(), RuntimeError> {
+        if self.check_reachable(operation).is_ok() {
+            self.bridge.pass_between(2, 150).await;
+        } else {
+            self.bridge.pass(CONNECT_TIMEOUT).await;
+        }
+        self.check_reachable(operation)
+    }
+
+    fn check_reachable(&self, operation: &'static str) -> Result<(), RuntimeError> {
+        if self.bridge.world(|world| world.reachable(self.no)) { Ok(()) } else { Err(self.connection_lost(operation)) }
+    }
+
+    fn connection_lost(&self, operation: &'static str) -> RuntimeError {
+        self.bridge.with(|run| {
+            run.observed.members[self.no].may_be_up = true;
+            if run.effect.is_some() {
+                run.sim.world.excuse(self.no);
+            }
+        });
+        RuntimeError::Answer {
+            host: self.label.to_owned(),
+            operation,
+            reason: "the connection was lost".to_owned(),
+            stderr: String::new(),
+        }
+    }
+
+    fn refused(&self, operation: &'static str, refusal: Refusal) -> RuntimeError {
+        RuntimeError::Refused { host: self.label.to_owned(), operation, refusal, seen: "simulated".to_owned() }
+    }
+
+    /// Fails the seed, because a plan needs something that the model cannot do.
+    pub fn not_modeled(&self, operation: &'static str) -> RuntimeError {
+        self.bridge
+            .world(|world| world.break_promise("modeled", format!("the model lacks the operation `{operation}`")));
+        self.refused(operation, Refusal::Failed)
+    }
+}
+
+#[async_trait]
+impl MemberHost for SimMember<'_> {
+    fn label(&self) -> &str {
+        self.label
+    }
+
+    fn answers_within(&self) -> Duration {
+        Duration::from_millis(CONNECT_TIMEOUT)
+    }
+
+    fn be_ready(&self) {}
+
+    async fn ready_settings(&self, edit: &FileEdit, keep: &KeepSettings) -> Result<SettingsState, RuntimeError> {
+        let no = self.no;
+        self.change("prepare the settings", |world| {
+            Ok(world.edited_settings(no, edit, Some(keep))?.map_or(SettingsState::Already, |_| SettingsState::Ready))
+        })
+        .await
+    }
+
+    async fn place_settings(&self, edit: &FileEdit, keep: &KeepSettings) -> Result<SettingsState, RuntimeError> {
+        let no = self.no;
+        self.change("change the settings", |world| world.place_settings(no, edit, Some(keep))).await
+    }
+
+    async fn put_settings_back(&self, back: &FileEdit, _kept: &str) -> Result<SettingsState, RuntimeError> {
+        let no = self.no;
+        self.command("revert the settings", |run| {
+            if run.sim.mutated(Mutation::SettingsStay) {
+                return Ok(SettingsState::Changed);
+            }
+            let world = &mut run.sim.world;
+            world.place_settings(no, back, None).inspect_err(|_| world.excuse(no))
+        })
+        .await
+    }
+
+    async fn copy_data_dir(
+        &self,
+        _site: &Site,
+        request: &CopyRequest,
+        _deadline: Duration,
+        _progress: CopyProgress<'_>,
+    ) -> Result<RollbackPoint, RuntimeError> {
+        let no = self.no;
+        self.command("copy the data directory", |run| {
+            let careless = run.sim.mutated(Mutation::CopyWhileItRuns);
+            let world = &mut run.sim.world;
+            if world.members[no].process.is_some() && !careless {
+                return Err(Refusal::Busy);
+            }
+            world.need_space(no)?;
+            let point = Point {
+                version: world.release(&request.version).ok_or(Refusal::Missing)?,
+                run: run_number(&request.run),
+                taken_at: world.now,
+                raft_index: request.raft_index,
+                data: world.members[no].data.clone(),
+                given_up: false,
+            };
+            let path = point_path(&world.releases, &point);
+            world.members[no].points.push(point);
+            Ok(RollbackPoint { path, wal_path: None, size: DATA_SIZE, took: Duration::ZERO, copied: true })
+        })
+        .await
+    }
+
+    /// Simulated disks lose nothing.
+    fn flush_rollback_point(&self, _point: &RollbackPoint) -> BoxFuture<'static, Result<(), RuntimeError>> {
+        Box::pin(async { Ok(()) })
+    }
+
+    fn seal_rollback_point(&self, _point: &RollbackPoint) -> BoxFuture<'static, Result<(), RuntimeError>> {
+        Box::pin(async { Ok(()) })
+    }
+
+    async fn give_up_points(&self, _run: &str, points: &[String]) -> Result<(), RuntimeError> {
+        if points.is_empty() {
+            return Ok(());
+        }
+        let no = self.no;
+        self.change("give rollback points up", |world| {
+            world.give_up_points(no, points);
+            Ok(())
+        })
+        .await
+    }
+
+    async fn lay_ready(
+        &self,
+        _to: DataPaths<'_>,
+        id: &str,
+        point: DataPaths<'_>,
+        _deadline: Duration,
+        _progress: CopyProgress<'_>,
+    ) -> Result<Laid, RuntimeError> {
+        let no = self.no;
+        self.change("stage a copy", |world| world.lay_ready(no, id, point.data)).await?;
+        Ok(Laid { size: DATA_SIZE, copied: true })
+    }
+
+    async fn restore_beside(
+        &self,
+        site: &Site,
+        request: &RestoreRequest<'_>,
+        _progress: CopyProgress<'_>,
+    ) -> Result<LaidReady, RuntimeError> {
+        let (no, id) = (self.no, request.id);
+        self.command("restore", |run| {
+            let Some(Action::LayRestored(action)) = run.effect.as_ref().map(|(step, _)| &step.action) else {
+                return Err(Refusal::Failed);
+            };
+            let sim = &mut *run.sim;
+            let saved = sim.saved.ok_or(Refusal::Missing)?;
+            let mut data = if action.means == RestoreMeans::ForceNewCluster {
+                // Its log holds the cluster version.
+                Data::restored(&saved, *sim.packed.get(id).ok_or(Refusal::Missing)?, saved.cluster_version)
+            } else if sim.world.release(&action.version).is_some_and(|tool| sim.world.members[no].has_in_store(tool)) {
+                Data::restored(&saved, run_number(id), UNDECIDED)
+            } else {
+                return Err(Refusal::Missing);
+            };
+            if no == 0 && sim.mutated(Mutation::RestoresAnother) {
+                data.log[0].digest ^= 1;
+            }
+            sim.world.lay_restored(no, id, data)
+        })
+        .await?;
+        Ok(LaidReady {
+            path: format!("{}.quorate-in-{id}", site.data_dir),
+            size: DATA_SIZE,
+            left: Vec::new(),
+            already: false,
+        })
+    }
+
+    async fn mark_replacement(&self, at: DataPaths<'_>, note: &str) -> Result<String, RuntimeError> {
+        let no = self.no;
+        self.change("write the marker", |world| {
+            world.need_space(no)?;
+            world.mark(no, serde_json::from_str(note).map_err(|_| Refusal::Failed)?);
+            Ok(format!("{}.quorate-replacing", at.data))
+        })
+        .await
+    }
+
+    /// Two renames, and whatever may come in between.
+    async fn replace_data(&self, at: DataPaths<'_>, id: &str) -> Result<Replaced, RuntimeError> {
+        let no = self.no;
+        let moved = self.command("move the data aside", |run| {
+            if run.sim.mutated(Mutation::ReplaceSwallowed) {
+                return Ok(false);
+            }
+            let is_deleted = run.sim.mutated(Mutation::ReplacedDeleted);
+            let world = &mut run.sim.world;
+            world.check_not_joined(no, id);
+            let moved = world.move_aside(no, id)?;
+            if is_deleted {
+                world.members[no].beside.aside.iter_mut().for_each(|(_, data)| data.log.truncate(1));
+            }
+            Ok(moved)
+        });
+        let replaced = moved.await?;
+        if replaced {
+            self.change("move the data in", |world| world.move_in(no, id)).await?;
+        }
+        Ok(Replaced { aside: format!("{}.quorate-replaced-{id}", at.data), replaced })
+    }
+
+    async fn unmark_replacement(&self, _at: DataPaths<'_>) -> Result<(), RuntimeError> {
+        let no = self.no;
+        self.change("remove the marker", |world| {
+            world.unmark(no);
+            Ok(())
+        })
+        .await
+    }
+
+    async fn look_at_data(&self, _at: DataPaths<'_>, _id: &str) -> Result<InPlace, RuntimeError> {
+        Err(self.not_modeled("inspect the data of a re-added member"))
+    }
+
+    async fn set_data_aside(&self, _at: DataPaths<'_>, _id: &str) -> Result<Option<String>, RuntimeError> {
+        Err(self.not_modeled("empty the data of a re-added member"))
+    }
+
+    async fn database_is_missing(&self, _site: &Site) -> Result<bool, RuntimeError> {
+        let no = self.no;
+        self.query("find the database file", |run| !run.sim.world.members[no].has_data).await
+    }
+
+    async fn newest_raft_snapshot(&self, _site: &Site) -> Result<Option<RaftSnapshot>, RuntimeError> {
+        let no = self.no;
+        self.query("find the newest raft snapshot", |run| {
+            let world = &run.sim.world;
+            let index = RaftIndex(world.members[no].data.snapshot? as u64 * world.scale);
+            Some(RaftSnapshot { index, v2_key: None })
+        })
+        .await
+    }
+
+    /// The model has no WAL files, so no log is ever proven clean.
+    async fn wal_v2_entries(&self, _tail: &WalTail<'_>, _limit: Bytes) -> Option<V2Entries> {
+        None
+    }
+}

@@ -1,0 +1,266 @@
+//! The simulated journal and availability probe. Every decision of the driver passes through the journal, so this is where the
+//! invariants about gates and endings are checked.
+
+use std::convert::Infallible;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use futures_util::future::LocalBoxFuture;
+use tonic::async_trait;
+
+use crate::execute::availability::{Answers, Stalled, probe};
+use crate::execute::engine::{Directive, Engine};
+use crate::execute::environment::{AvailabilityProbe, Events, JournalWriter};
+use crate::journal::{Effect, EffectResult, Ending, Entry, JOURNAL_FORMAT, Line};
+use crate::plan::Held;
+use crate::plan::model::{Action, Gate, HandOver, Operation, Plan, ReplacementPhase, Step, StepId};
+use crate::sim::beside::run_number;
+use crate::sim::bridge::{ActiveRun, Bridge, EffectNotes};
+use crate::sim::controller::Command;
+use crate::sim::mutation::Mutation;
+use crate::sim::promises::Others;
+use crate::sim::render::number_of;
+use crate::sim::truth::Truth;
+use crate::state::StateError;
+
+/// A run that journals more entries than this is going in circles.
+const MAX_ENTRIES: usize = 600;
+
+/// The percentage of intents that are checked against an engine rebuilt from the journal.
+const REBUILDS: u64 = 16;
+
+pub struct SimJournal<'a>(pub &'a Bridge<'a>);
+
+impl JournalWriter for SimJournal<'_> {
+    fn append(&mut self, entry: Entry) -> Result<Line, StateError> {
+        self.0.with(|run| {
+            let seq = run.journal.len() as u64 + 1;
+            let line = run.append(entry).map(|entry| Line { format: JOURNAL_FORMAT, seq, at: String::new(), entry });
+            line.ok_or_else(|| StateError::Journal {
+                path: PathBuf::new(),
+                line: seq,
+                reason: "the controller has crashed".to_owned(),
+            })
+        })
+    }
+}
+
+impl<'a> ActiveRun<'a> {
+    /// Returns the entry as the engine gets it, or `None` if the controller crashes.
+    fn append(&mut self, entry: Entry) -> Option<Entry> {
+        if self.halt.is_some() {
+            return None;
+        }
+        self.check_entry(&entry);
+        self.instruction().then_some(())?;
+        self.maybe_suspend();
+        let plan = self.plan;
+        self.sim.world.tell(|_| told(plan, &entry));
+        self.sim.past.write(&entry);
+        self.sim.counts.entries += 1;
+        let entry = self.mutate(entry);
+        self.journal.push(entry.clone());
+        if self.journal.len() > MAX_ENTRIES {
+            self.sim.world.break_promise("run-ends", format!("a run is not over after {MAX_ENTRIES} journal entries"));
+        }
+        self.instruction().then_some(entry)
+    }
+
+    fn check_entry(&mut self, entry: &Entry) {
+        let plan = self.plan;
+        match entry {
+            Entry::ReadyFor { step, .. } => {
+                plan.step(*step).into_iter().for_each(|step| self.gates_passed_before(step))
+            }
+            Entry::StepDone { step, .. } => plan.step(*step).into_iter().for_each(|step| self.gates_passed_after(step)),
+            Entry::GateFailed { .. } => self.hand.seen = Some(self.observed.clone()),
+            Entry::Intent { step, effect } => {
+                plan.step(*step).into_iter().for_each(|step| self.effect_begins(step, effect))
+            }
+            Entry::Outcome { effect, result, .. } => self.effect_ends(effect, result),
+            Entry::RunEnded { ending } => self.run_ends(ending),
+            _ => {}
+        }
+    }
+
+    /// The state in which these gates were judged. Without gates, nothing was observed.
+    fn judged_on(&self, gates: &[Gate]) -> Truth {
+        if gates.is_empty() { self.sim.world.truth() } else { self.observed.clone() }
+    }
+
+    fn gates_passed_before(&mut self, step: &Step) {
+        let Action::Member(action) = &step.action else { return };
+        let Some(no) = number_of(&self.sim.world, &action.member) else { return };
+        let all_well = step.before.iter().any(|gate| matches!(gate, Gate::AllHealthy { .. }));
+        let is_way_back = self.hand.command != Command::Apply;
+        let others = if is_way_back && !all_well { Others::HoldQuorum } else { Others::Well };
+        let truth = self.judged_on(&step.before);
+        self.sim.world.note_ready(no, &truth, &self.hand, others);
+    }
+
+    fn gates_passed_after(&mut self, step: &Step) {
+        let truth = self.judged_on(&step.after);
+        match &step.action {
+            Action::Member(action) => {
+                let Some(no) = number_of(&self.sim.world, &action.member) else { return };
+                self.hand.finished[no] = true;
+                // One that is started together with others gets its settings in a step of its own, before.
+                let starts = |one: &Operation| matches!(one, Operation::Start { .. } | Operation::StartJoining { .. });
+                if action.operations.iter().any(starts) {
+                    self.sim.check_member_done(no, &truth);
+                }
+            }
+            Action::Finish { version, .. } => {
+                let to = self.sim.world.release(version).unwrap_or(self.sim.world.declared);
+                self.sim.check_done("the rung is said to be done", to, &truth);
+            }
+            _ => {}
+        }
+    }
+
+    fn effect_begins(&mut self, step: &'a Step, effect: &Effect) {
+        self.check_fold(step, effect);
+        self.effect = Some((step, effect.clone()));
+        self.notes = EffectNotes::default();
+        self.hand.seen = None;
+        let sim = &mut *self.sim;
+        sim.counts.effects += 1;
+        match (effect, &step.action) {
+            (Effect::PutBack { .. }, _) => sim.counts.put_back += 1,
+            (Effect::Operate { operation: Operation::SwapBinary, .. }, Action::Member(action))
+                if action.to < action.from =>
+            {
+                sim.counts.swapped_back += 1;
+                let new = sim.world.release_of(action.binary.new_sha256);
+                if let Some(no) = number_of(&sim.world, &action.member) {
+                    sim.world.check_way_back(no, new, action.settings.as_ref());
+                }
+            }
+            (Effect::Operate { operation: Operation::Start { .. }, member }, _) => {
+                if let Some(replacement) = self.plan.replacement().filter(|one| one.then.contains(member)) {
+                    // All hosts were told that the first quorum has served.
+                    sim.world.promises.replacing.joined =
+                        Some(replacement.id.as_deref().map_or(self.number, run_number));
+                }
+            }
+            (_, Action::MarkReplacement(note)) if note.phase == ReplacementPhase::Replacing => {
+                sim.world.promises.replacing.goal = sim.goal(note);
+            }
+            _ => {}
+        }
+    }
+
+    fn effect_ends(&mut self, effect: &Effect, result: &EffectResult) {
+        self.effect = None;
+        let succeeded = matches!(result, EffectResult::Done { .. } | EffectResult::Skipped { .. });
+        match effect {
+            Effect::Operate { member, operation: Operation::HandOver { how: HandOver::MoveLeader } } if succeeded => {
+                let world = &mut self.sim.world;
+                world.promises.handed_over = number_of(world, member).map(|no| (no, self.observed.term));
+            }
+            Effect::StopAll if succeeded => self.hand.all_stopped = true,
+            Effect::StopAll => self.sim.check_started_again(&self.notes.stopped),
+            Effect::EndReplacement if succeeded => self.hand.all_stopped = false,
+            _ => {}
+        }
+    }
+
+    fn run_ends(&mut self, ending: &Ending) {
+        self.sim.world.stop_asked = false;
+        if let Ending::Held { before } = ending {
+            self.sim.held = Held::of("held", self.plan, *before);
+        }
+        self.sim.check_end(self.plan, &self.hand, ending);
+        if *ending == Ending::Succeeded {
+            self.sim.cut_off = false;
+            self.sim.check_replaced(self.plan);
+        }
+    }
+
+    fn replay(&self, entries: &[Entry]) -> Engine<'a> {
+        let mut engine = Engine::new(self.plan);
+        for entry in entries {
+            engine.record(entry);
+        }
+        engine
+    }
+
+    /// The journal alone must lead an engine to the effect that the driver is about to perform.
+    fn check_fold(&mut self, step: &'a Step, effect: &Effect) {
+        if !self.sim.world.rng.percent(REBUILDS) {
+            return;
+        }
+        let forgotten = usize::from(self.sim.mutated(Mutation::LastEntryForgotten));
+        let engine = self.replay(&self.journal[..self.journal.len() - forgotten]);
+        if engine.directive() != (Directive::Perform { step, effect: effect.clone() }) {
+            self.sim.world.break_promise("fold", "the engine rebuilt from its journal is another one".to_owned());
+        }
+    }
+
+    /// The engine knows only what the journal returns to it, so a forged entry makes it misbehave.
+    fn mutate(&self, entry: Entry) -> Entry {
+        let Some(mutation) = self.sim.mutation else { return entry };
+        if matches!(mutation, Mutation::StopAtOnce | Mutation::StopWhileDown)
+            && self.sim.world.stop_asked
+            && self.effect.is_none()
+        {
+            let mut engine = self.replay(&self.journal);
+            engine.record(&entry);
+            if let Directive::End(ending) = mutation.change_directive(engine.directive(), true) {
+                return Entry::RunEnded { ending };
+            }
+        }
+        mutation.change_entry(entry)
+    }
+}
+
+/// Reports a stall when that fault is due. It keeps no figures.
+pub struct SimProbe<'a>(pub &'a Bridge<'a>);
+
+#[async_trait]
+impl AvailabilityProbe for SimProbe<'_> {
+    fn turn_to(&self, _step: StepId) {}
+
+    fn end_step(&self, _step: StepId) -> Option<Answers> {
+        None
+    }
+
+    fn stalled(&self) -> Option<(Stalled, Duration, Duration)> {
+        let stall =
+            (Stalled { step: None, began: Duration::ZERO }, Duration::from_millis(2100), Duration::from_secs(2));
+        self.0.with(|run| run.sim.world.stop_asked && run.stops_by_stall()).then_some(stall)
+    }
+
+    fn report<'e>(&self, _events: Events<'e>) -> LocalBoxFuture<'e, Infallible> {
+        Box::pin(std::future::pending())
+    }
+
+    async fn end(&mut self, _events: Events<'_>) -> probe::Seen {
+        probe::Seen::default()
+    }
+}
+
+/// An entry of the journal, in one line.
+fn told(plan: &Plan, entry: &Entry) -> String {
+    let called = |id: &StepId| match plan.step(*id).map(|step| &step.action) {
+        Some(Action::Member(action)) => format!("step {} ({})", id.0, action.member),
+        _ => format!("step {}", id.0),
+    };
+    match entry {
+        Entry::RunStarted { .. } => "the run starts".to_owned(),
+        Entry::ReadyFor { step, .. } => format!("ready for {}", called(step)),
+        Entry::Intent { step, effect } => format!("{}: about to {effect:?}", called(step)),
+        Entry::Outcome { step, result, .. } => format!("{}: {result:?}", called(step)),
+        Entry::StepDone { step, .. } => format!("{} is done", called(step)),
+        Entry::StepUndone { step, .. } => format!("{} is undone", called(step)),
+        Entry::GateFailed { step, stage, reasons, .. } => {
+            format!("{}: gates ({stage:?}) do not hold: {}", called(step), reasons.join("; "))
+        }
+        Entry::StopRequested { signal } => format!("a person asks to stop ({signal})"),
+        Entry::LockLost { reason } => format!("a lock is lost: {reason}"),
+        Entry::Availability { .. } => "what clients met".to_owned(),
+        Entry::StallTooLong { stalled_ms, .. } => format!("no member answered for {stalled_ms} ms"),
+        Entry::FellSilent { members } => format!("no answer any more: {members:?}"),
+        Entry::RunEnded { ending } => format!("the run ends: {ending:?}"),
+    }
+}

@@ -1,0 +1,347 @@
+//! The simulated runtime: a member's process and its binary.
+
+use std::time::Duration;
+
+use tonic::async_trait;
+
+use crate::execute::wait::millis;
+use crate::host::Sent;
+use crate::journal::Effect;
+use crate::plan::model::Operation;
+use crate::runtime::{
+    CreateSpec, Death, Digest, Exit, Installer, Keep, Kept, LogCursor, LogLines, MemberNow, MemberRuntime, Preflight,
+    PreflightOutcome, PreparedSwap, ProcessNow, Program, Refusal, Room, RuntimeError, START_WATCH, StageProgress,
+    Staged, StartOutcome, Started, StopOutcome, Swap, SwapBack, SwapState, SwapTarget, Templates, staged_path,
+};
+use crate::sim::bridge::{ActiveRun, SimMember};
+use crate::sim::controller::Command;
+use crate::sim::mutation::Mutation;
+use crate::sim::render::BINARY;
+use crate::sim::world::{MemberNo, ReleaseNo, World};
+use crate::units::{Sha256, Version};
+
+fn process(world: &World, no: MemberNo) -> Option<ProcessNow> {
+    let member = &world.members[no];
+    member.process.as_ref().map(|process| ProcessNow {
+        pid: process.pid,
+        started: u64::from(process.pid),
+        exe: BINARY.to_owned(),
+        exe_replaced: member.binary != Some(process.release),
+        exe_sha256: Some(world.releases[process.release].digest),
+        uptime: Duration::ZERO,
+        unit: None,
+    })
+}
+
+impl ActiveRun<'_> {
+    fn is_stopping_one(&self) -> bool {
+        matches!(self.effect(), Some(Effect::Operate { operation: Operation::Stop { .. }, .. }))
+    }
+
+    /// Whether a mutation makes the current effect's stops and starts report success without acting.
+    fn is_faked(&self) -> bool {
+        self.is_rolling_back() && self.sim.mutated(Mutation::PutBackSwallowed)
+    }
+
+    /// The invariants that must hold when a step stops its member.
+    fn check_planned_stop(&mut self, no: MemberNo) {
+        let Some(action) = self.member_action().filter(|_| self.is_stopping_one()) else { return };
+        let world = &mut self.sim.world;
+        let Some(to) = world.release(&action.to).filter(|_| world.members[no].process.is_some()) else { return };
+        world.check_stop(no, to, &self.hand, &self.observed);
+        if self.hand.command == Command::Apply {
+            world.check_step_down(no, to, action.settings.as_ref());
+        }
+    }
+
+    /// Sends SIGTERM. Returns the process that received it.
+    fn terminate(&mut self, no: MemberNo, room: Room) -> Result<Option<u32>, Refusal> {
+        let is_member_step = self.member_action().is_some();
+        let world = &mut self.sim.world;
+        let pid = world.members[no].process.as_ref().map(|process| process.pid);
+        if pid.is_some() {
+            if room != Room::Whatever && world.disk_is_full(no) {
+                return Err(Refusal::NoSpace);
+            }
+            if is_member_step {
+                world.check_only_one(no);
+            }
+            world.terminate(no);
+        }
+        world.members[no].forget_restart();
+        world.promises.down_by_us[no] = true;
+        if is_member_step {
+            self.hand.touched[no] = true;
+            self.hand.finished[no] = false;
+        }
+        Ok(pid)
+    }
+
+    /// Starts the member. Returns whether it was already running.
+    fn launch(&mut self, no: MemberNo) -> bool {
+        let undoes_stop_all = self.effect() == Some(&Effect::StopAll);
+        if self.is_faked() || (undoes_stop_all && self.sim.mutated(Mutation::StopAllHalfway)) {
+            return false;
+        }
+        let world = &mut self.sim.world;
+        if self.notes.saw_no_leader {
+            world.excuse(no);
+        }
+        if !undoes_stop_all {
+            world.check_start(no);
+        }
+        let was_running = world.members[no].process.is_some();
+        world.start(no);
+        was_running
+    }
+}
+
+#[async_trait]
+impl MemberRuntime for SimMember<'_> {
+    fn installer(&self) -> &dyn Installer {
+        self
+    }
+
+    fn has_service_account(&self) -> bool {
+        self.is_supervised
+    }
+
+    fn start_watch(&self, ready_timeout: Duration) -> Duration {
+        if self.is_supervised { ready_timeout } else { START_WATCH }
+    }
+
+    async fn is_running(&self, digest: Digest) -> Result<MemberNow, RuntimeError> {
+        let no = self.no;
+        let now = self.query("status", |run| {
+            let mut now = process(&run.sim.world, no)?;
+            if digest == Digest::Skip || (run.is_stopping_one() && run.sim.mutated(Mutation::DoneAgain)) {
+                now.exe_sha256 = None;
+            }
+            Some(now)
+        });
+        Ok(now.await?.map_or(MemberNow::Stopped { last_exit: None, unit: None }, MemberNow::Running))
+    }
+
+    async fn stop(&self, timeout: Duration, room: Room) -> Result<StopOutcome, RuntimeError> {
+        let no = self.no;
+        self.bridge.with(|run| run.check_planned_stop(no));
+        let signaled = self.command("stop", |run| if run.is_faked() { Ok(None) } else { run.terminate(no, room) });
+        let Some(pid) = signaled.await? else { return Ok(StopOutcome::AlreadyStopped { last_exit: None }) };
+        let is_gone = self.bridge.wait_until(millis(timeout), |world| world.members[no].process.is_none()).await;
+        self.end_wait("stop").await?;
+        if !is_gone {
+            self.bridge.world(|world| world.excuse(no));
+            return Ok(StopOutcome::StillAlive { pid, waited: timeout, suspended: false });
+        }
+        self.bridge.with(|run| run.notes.stopped.push(no));
+        Ok(StopOutcome::Stopped { exit: None, took: Duration::ZERO })
+    }
+
+    async fn start(&self, watch: Duration) -> Result<StartOutcome, RuntimeError> {
+        let (no, is_supervised) = (self.no, self.is_supervised);
+        let was_running = self.command("start", |run| Ok(run.launch(no))).await?;
+        let is_over = |world: &World| {
+            let member = &world.members[no];
+            member.process.is_none() || if is_supervised { member.serves() } else { was_running }
+        };
+        self.bridge.wait_until(millis(watch), is_over).await;
+        self.end_wait("start").await?;
+        Ok(self.bridge.world(|world| match process(world, no) {
+            Some(ProcessNow { pid, started, exe, exe_replaced, .. }) => StartOutcome::Running(Started {
+                pid,
+                started,
+                ready: !is_supervised || world.members[no].serves(),
+                exe,
+                exe_replaced,
+                // systemd does not report this.
+                already: was_running && !is_supervised,
+                unit: None,
+            }),
+            None => {
+                StartOutcome::Died(Death { exit: Some(Exit::Code(1)), said: Vec::new(), log: Vec::new(), unit: None })
+            }
+        }))
+    }
+
+    async fn start_joining(&self, _more: &[String], _watch: Duration) -> Result<StartOutcome, RuntimeError> {
+        Err(self.not_modeled("start as a new member"))
+    }
+
+    async fn end_joining(&self) -> Result<(), RuntimeError> {
+        Err(self.not_modeled("start as a new member"))
+    }
+
+    /// The model has no other services.
+    async fn start_dependents(&self) -> Result<(), RuntimeError> {
+        Ok(())
+    }
+
+    /// Simulated members log nothing.
+    async fn read_log(&self, _cursor: &str, _limit: u32) -> Result<LogLines, RuntimeError> {
+        Ok(LogLines { lines: Vec::new(), cursor: LogCursor(String::new()) })
+    }
+
+    async fn create(&self, _spec: &CreateSpec, _templates: &Templates) -> Result<(), RuntimeError> {
+        Err(self.not_modeled("create"))
+    }
+
+    async fn remove(&self) -> Result<(), RuntimeError> {
+        Err(self.not_modeled("remove"))
+    }
+}
+
+#[async_trait]
+impl Installer for SimMember<'_> {
+    async fn stage(
+        &self,
+        store: &str,
+        version: &Version,
+        programs: &[Program],
+        _progress: StageProgress<'_>,
+    ) -> Result<Vec<Staged>, RuntimeError> {
+        let no = self.no;
+        self.change("stage", |world| {
+            let release = world.release(version).ok_or(Refusal::Missing)?;
+            world.need_space(no)?;
+            world.members[no].put_in_store(release);
+            Ok(())
+        })
+        .await?;
+        let staged = |program: &Program| Staged {
+            path: staged_path(store, version, &program.name),
+            sent: Sent::AlreadyThere,
+            print: String::new(),
+        };
+        Ok(programs.iter().map(staged).collect())
+    }
+
+    async fn preflight(&self, _request: &Preflight) -> Result<PreflightOutcome, RuntimeError> {
+        Ok(if self.query("preflight", |run| run.sim.world.preflight_rejects).await? {
+            PreflightOutcome::Rejected { code: 2, complaint: "flag provided but not defined".to_owned() }
+        } else {
+            PreflightOutcome::Accepted { ran_as: "etcd".to_owned() }
+        })
+    }
+
+    /// The executor only keeps the binary of a running process this way.
+    async fn keep_binary(
+        &self,
+        _source: &str,
+        digest: Sha256,
+        store: &str,
+        version: &Version,
+    ) -> Result<Kept, RuntimeError> {
+        let no = self.no;
+        let copied = self.change("keep the old binary", |world| {
+            let old = world.members[no].runs().filter(|runs| world.releases[*runs].digest == digest);
+            world.keep(no, old.ok_or(Refusal::Digest)?)
+        });
+        Ok(Kept { copied: copied.await?, path: staged_path(store, version, "etcd") })
+    }
+
+    async fn find_kept(&self, digest: Sha256, store: &str, version: &Version) -> Result<Option<String>, RuntimeError> {
+        let no = self.no;
+        let is_kept = self.query("find a kept binary", |run| {
+            let world = &run.sim.world;
+            world.release_of(digest).is_some_and(|release| world.members[no].has_in_store(release))
+        });
+        Ok(is_kept.await?.then(|| staged_path(store, version, "etcd")))
+    }
+
+    async fn prepare_swap(&self, swap: &Swap, keep: Option<&Keep<'_>>) -> Result<PreparedSwap, RuntimeError> {
+        let no = self.no;
+        let already = self.change("prepare the swap", |world| {
+            let new = world.release_of(swap.new).ok_or(Refusal::Missing)?;
+            world.members[no].prepared = None;
+            if world.members[no].binary == Some(new) {
+                return Ok(true);
+            }
+            let old = world.release_of(swap.old).filter(|old| world.members[no].binary == Some(*old));
+            let old = old.ok_or(Refusal::Digest)?;
+            if keep.is_some() {
+                world.keep(no, old)?;
+            }
+            if !world.members[no].has_in_store(new) {
+                return Err(Refusal::Missing);
+            }
+            world.need_space(no)?;
+            world.members[no].prepared = Some(new);
+            Ok(false)
+        });
+        let already = already.await?;
+        Ok(PreparedSwap {
+            swap: swap.clone(),
+            target: SwapTarget::File,
+            package: None,
+            kept: keep.filter(|_| !already).map(|keep| staged_path(keep.store, keep.version, "etcd")),
+            already,
+            old_print: String::new(),
+            new_print: String::new(),
+        })
+    }
+
+    async fn commit_swap(&self, prepared: &PreparedSwap) -> Result<SwapState, RuntimeError> {
+        if prepared.already {
+            return Ok(SwapState::Already);
+        }
+        let no = self.no;
+        self.change("swap the binary", |world| {
+            let (old, new) = (world.release_of(prepared.swap.old), world.release_of(prepared.swap.new));
+            let member = &mut world.members[no];
+            if member.binary == new {
+                member.prepared = None;
+                return Ok(SwapState::Already);
+            }
+            if member.binary != old {
+                return Err(Refusal::Digest);
+            }
+            if member.prepared != new {
+                return Err(Refusal::NotPrepared);
+            }
+            member.binary = member.prepared.take();
+            Ok(SwapState::Swapped)
+        })
+        .await
+    }
+
+    async fn discard_swap(&self, _path: &str) -> Result<(), RuntimeError> {
+        let no = self.no;
+        self.change("discard a prepared swap", |world| {
+            world.members[no].prepared = None;
+            Ok(())
+        })
+        .await
+    }
+
+    async fn swap_back(&self, back: &SwapBack) -> Result<SwapState, RuntimeError> {
+        let no = self.no;
+        self.change("put the old binary back", |world| {
+            let (old, new) = (world.release_of(back.old), world.release_of(back.new));
+            let member = &mut world.members[no];
+            member.prepared = None;
+            if member.binary == old {
+                return Ok(SwapState::Already);
+            }
+            if member.binary != new || !old.is_some_and(|old| member.has_in_store(old)) {
+                return Err(Refusal::Digest);
+            }
+            world.check_way_back(no, old, None);
+            world.need_space(no).inspect_err(|_| world.excuse(no))?;
+            world.members[no].binary = old;
+            Ok(SwapState::Swapped)
+        })
+        .await
+    }
+}
+
+impl World {
+    /// Keeps a binary in the member's store. Returns whether it had to be copied.
+    fn keep(&mut self, no: MemberNo, release: ReleaseNo) -> Result<bool, Refusal> {
+        if self.members[no].has_in_store(release) {
+            return Ok(false);
+        }
+        self.need_space(no)?;
+        self.members[no].put_in_store(release);
+        Ok(true)
+    }
+}
