@@ -10,7 +10,9 @@ use crate::execute::member::{runs_another, start_member};
 use crate::execute::readd;
 use crate::execute::settings;
 use crate::journal::EffectResult;
-use crate::plan::model::MemberAction;
+use crate::knowledge::FlagState;
+use crate::observe::inventory::OptionSource;
+use crate::plan::model::{MemberAction, Operation};
 use crate::runtime::{Digest, MemberNow, Room, StopOutcome, SwapBack};
 use crate::units::{Hinted, MemberName};
 
@@ -104,11 +106,32 @@ async fn with_old_settings(
     action: &MemberAction,
     looks: &mut Looks<'_>,
 ) -> Result<EffectResult, ExecuteError> {
+    if let Some(option) = unknown_old_argument(performer, action)? {
+        let (member, version) = (&action.member, &action.to);
+        return Ok(EffectResult::Refused {
+            reason: format!(
+                "the previous settings of {member} have --{option}, and etcd {version} does not start with it"
+            ),
+            todo: vec![format!("check the log of {member} to see why it is not healthy")],
+        });
+    }
     looks.forget(&action.member);
     stop_to_put_back(performer, &action.member).await?;
     settings::put_back(performer, action).await?;
     let ready = performer.world.cluster.rollout.ready_timeout;
     start_member(performer, action, ready, looks).await
+}
+
+/// An argument in the member's previous settings that its binary rejects. An interrupted run can leave a stopped member with its new
+/// binary and the settings of the old one. The step that repairs these settings must not be rolled back.
+fn unknown_old_argument<'a>(performer: &Performer<'a>, action: &MemberAction) -> Result<Option<&'a str>, ExecuteError> {
+    let facts = performer.world.member(&action.member)?.facts;
+    let facts = facts.filter(|_| action.only_starts() && action.operations.contains(&Operation::RewriteSettings));
+    let rejected = facts.into_iter().flat_map(|facts| &facts.options).find(|option| {
+        option.source == OptionSource::Argument
+            && matches!(performer.world.knowledge.flag_state(&option.name, &action.to), FlagState::Absent { .. })
+    });
+    Ok(rejected.map(|option| option.name.as_str()))
 }
 
 /// For a leader to answer again before it is given up: connections that were cut are made anew, and an election ends.
