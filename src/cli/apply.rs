@@ -17,7 +17,7 @@ use crate::plan::model::Plan;
 use crate::session::upgrade_path::{self, Completed, Frontend, PathEvent, PathOutcome};
 use crate::session::{CommandRule, Session};
 use crate::units::{MemberName, Span, Version};
-use crate::view::{Climbed, applying_text, json_line, plan_json, plan_text, rung_text};
+use crate::view::{Climbed, applying_text, json_line, plan_json, rung_text};
 
 pub fn run(args: &ApplyArgs, context: &Context) -> Result<Exit, Failure> {
     if args.plan_file.is_none() && !args.auto_approve {
@@ -72,7 +72,7 @@ async fn fresh(args: &ApplyArgs, context: &Context) -> Result<Exit, Failure> {
     session::lock_for_run(context, &mut session, "apply")?;
     let Planned { mut plan, live } = super::plan::make(context, &session).await?;
     super::plan::stop_at(&mut plan, args.until)?;
-    show(context, &plan);
+    context.screen.show_plan(&plan);
     if plan.is_empty() && plan.later.is_empty() {
         let changed = session.approve_of(&live);
         if !changed.is_empty() {
@@ -89,14 +89,6 @@ async fn fresh(args: &ApplyArgs, context: &Context) -> Result<Exit, Failure> {
         approve::ask(context, &session, (&plan, &live), &request(args)).await?;
     }
     apply_all(context, &session, plan, live).await
-}
-
-fn show(context: &Context, plan: &Plan) {
-    let screen = &context.screen;
-    match screen.format {
-        Format::Json => screen.out.write(&json_line(&plan_json(plan))),
-        Format::Human => screen.out.write(&plan_text(plan, screen.style())),
-    }
 }
 
 async fn apply_all(context: &Context, session: &Session, plan: Plan, live: Live) -> Result<Exit, Failure> {
@@ -131,8 +123,8 @@ impl Frontend for Terminal<'_> {
                 say(context, format!("the rung to {next} begins in {duration} (rung_soak)"));
             }
             PathEvent::NextRung(plan) => match screen.format {
-                Format::Json => show(context, plan),
-                Format::Human => screen.out.write(&rung_text(plan, screen.style())),
+                Format::Human if !screen.verbose => screen.out.write(&rung_text(plan, screen.style())),
+                _ => screen.show_plan(plan),
             },
             PathEvent::Finished { goal, completed } => {
                 let took = Span::from_secs(completed.took.as_secs());
@@ -193,7 +185,6 @@ async fn run_one(
     // Before an error is shown as well: it must not be drawn over.
     reporter.close();
     let ran = result?;
-    let summary = reporter.finish(&ran.ending);
-    report::after(context, session, &ran, summary.as_ref(), again);
+    report::finish(context, session, &ran, &reporter, again);
     Ok(ran.ending)
 }

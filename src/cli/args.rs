@@ -132,6 +132,9 @@ pub struct PlanArgs {
     pub rollback: bool,
     #[command(flatten)]
     pub back: BackTo,
+    /// Also show gates, timeouts, digests, sources and passed checks.
+    #[arg(long)]
+    pub verbose: bool,
     #[command(flatten)]
     pub json: Json,
     #[command(flatten)]
@@ -149,6 +152,9 @@ pub struct ApplyArgs {
     /// Stop after the rung to this minor, such as 3.4, though more is declared.
     #[arg(long, value_name = "MINOR", value_parser = minor_line, conflicts_with = "plan_file")]
     pub until: Option<Minor>,
+    /// Show the plan in full, and report every operation of the run.
+    #[arg(long)]
+    pub verbose: bool,
     #[command(flatten)]
     pub json: Json,
     #[command(flatten)]
@@ -195,6 +201,9 @@ pub struct BackTo {
 
 #[derive(Debug, Args)]
 pub struct StatusArgs {
+    /// Also show each member's host, raft state, disk and process.
+    #[arg(long)]
+    pub verbose: bool,
     #[command(flatten)]
     pub json: Json,
     #[command(flatten)]
@@ -295,6 +304,9 @@ pub struct RestoreArgs {
     /// Do not ask.
     #[arg(long)]
     pub auto_approve: bool,
+    /// Show the plan in full, and report every operation of the run.
+    #[arg(long)]
+    pub verbose: bool,
     #[command(flatten)]
     pub json: Json,
     #[command(flatten)]
@@ -308,6 +320,9 @@ pub struct RollbackArgs {
     /// Do not ask.
     #[arg(long)]
     pub auto_approve: bool,
+    /// Show the plan in full, and report every operation of the run.
+    #[arg(long)]
+    pub verbose: bool,
     #[command(flatten)]
     pub json: Json,
     #[command(flatten)]
@@ -322,6 +337,9 @@ pub struct ShowArgs {
     /// Write GitHub Markdown, for a pull request.
     #[arg(long, conflicts_with = "json")]
     pub markdown: bool,
+    /// Also show gates, timeouts, digests, sources and passed checks.
+    #[arg(long)]
+    pub verbose: bool,
     #[command(flatten)]
     pub json: Json,
 }
@@ -543,6 +561,18 @@ pub struct Parsed {
 }
 
 impl Parsed {
+    pub fn wants_verbose(&self) -> bool {
+        match &self.command {
+            Command::Plan(PlanArgs { verbose, .. })
+            | Command::Apply(ApplyArgs { verbose, .. })
+            | Command::Show(ShowArgs { verbose, .. })
+            | Command::Rollback(RollbackArgs { verbose, .. })
+            | Command::Restore(RestoreArgs { verbose, .. })
+            | Command::Status(StatusArgs { verbose, .. }) => *verbose,
+            _ => false,
+        }
+    }
+
     pub fn wants_json(&self) -> bool {
         match &self.command {
             Command::Plan(args) => args.json.json,

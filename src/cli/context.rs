@@ -5,9 +5,13 @@ use std::path::PathBuf;
 
 use super::args::{Declared, Parsed};
 use super::failure::Failure;
+use crate::plan::model::Plan;
 use crate::session::CommandRule;
 use crate::spec::read_pipe;
-use crate::view::{Clock, Color, Face, Output, Reporter, Style, Terminal, TerminalKind};
+use crate::view::{
+    Clock, Color, Face, Output, Reporter, Style, Terminal, TerminalKind, json_line, plan_json, plan_text,
+    verbose_plan_text,
+};
 
 /// A variable value of the command line, not looked into yet.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -108,11 +112,17 @@ pub struct Screen {
     pub format: Format,
     /// Whether questions may be asked, as far as the command line says.
     pub input: bool,
+    /// `-verbose`.
+    pub verbose: bool,
 }
 
 impl Screen {
     pub fn of_process(parsed: &Parsed) -> Self {
-        Self { input: parsed.global.input, ..Self::new(parsed.global.no_color, parsed.wants_json()) }
+        Self {
+            input: parsed.global.input,
+            verbose: parsed.wants_verbose(),
+            ..Self::new(parsed.global.no_color, parsed.wants_json())
+        }
     }
 
     /// For a line that cannot be read as a whole: what it says of the screen is as good as ever. It has two dashes.
@@ -130,6 +140,7 @@ impl Screen {
             err_terminal: Terminal::of_stderr(color),
             format: if json { Format::Json } else { Format::Human },
             input: true,
+            verbose: false,
         }
     }
 
@@ -137,8 +148,17 @@ impl Screen {
         self.terminal.style
     }
 
+    /// Prints a plan as JSON, in full, or as a short diff.
+    pub(super) fn show_plan(&self, plan: &Plan) {
+        self.out.write(&match self.format {
+            Format::Json => json_line(&plan_json(plan)),
+            Format::Human if self.verbose => verbose_plan_text(plan, self.style()),
+            Format::Human => plan_text(plan, self.style()),
+        });
+    }
+
     /// What tells of a run, or of a task without a plan.
-    pub fn reporter(&self, plan: Option<(&crate::plan::model::Plan, crate::view::Again)>) -> Reporter {
+    pub fn reporter(&self, plan: Option<(&Plan, crate::view::Again)>) -> Reporter {
         // Log lines between lines that are drawn over would tear both.
         let is_logging = std::env::var_os(super::logging::VARIABLE).is_some_and(|value| !value.is_empty());
         let face = match (self.format, self.terminal.kind) {
@@ -146,6 +166,6 @@ impl Screen {
             (Format::Human, TerminalKind::Live) if !is_logging => Face::Live,
             (Format::Human, _) => Face::Lines,
         };
-        Reporter::new(plan, face, self.style(), self.out.clone(), Clock::system())
+        Reporter::new(plan, face, self.style(), self.out.clone(), Clock::system()).verbose(self.verbose)
     }
 }

@@ -42,7 +42,7 @@ mod tests {
     fn a_bug_is_told_as_every_error_is() {
         let text = told("index out of \u{1b}[2J", "src/x.rs:1", Style::plain(100));
         assert!(text.starts_with("Error: this is a bug in quorate"), "{text}");
-        assert!(text.contains("  do: run `quorate plan`") && text.ends_with("quorate explain no-bug\n"), "{text}");
+        assert!(text.contains("  Fix: run `quorate plan`") && text.contains("quorate explain no-bug\n"), "{text}");
         assert!(!text.contains('\u{1b}'), "{text}");
     }
 }

@@ -11,7 +11,7 @@ use crate::plan::file;
 use crate::plan::model::Plan;
 use crate::session::{Session, run_under_way};
 use crate::units::Minor;
-use crate::view::{json_line, plan_json, plan_text, saved_text, under_way_text};
+use crate::view::{saved_text, under_way_text};
 
 pub fn run(args: &PlanArgs, context: &Context) -> Result<Exit, Failure> {
     if !args.rollback && (args.back.points || args.back.to.is_some()) {
@@ -60,12 +60,9 @@ pub fn run(args: &PlanArgs, context: &Context) -> Result<Exit, Failure> {
         plan.spec_dir = Some(context.dir.clone());
         file::save(&plan, path)?;
     }
-    match screen.format {
-        Format::Json => screen.out.write(&json_line(&plan_json(&plan))),
-        Format::Human => {
-            screen.out.write(&plan_text(&plan, screen.style()));
-            screen.out.write(&saved_text(&plan, args.out.as_deref(), &again(&plan), screen.style()));
-        }
+    screen.show_plan(&plan);
+    if screen.format == Format::Human {
+        screen.out.write(&saved_text(&plan, args.out.as_deref(), &again(&plan), screen.style()));
     }
     Ok(if args.detailed_exitcode && !plan.is_empty() { Exit::Changes } else { Exit::Success })
 }

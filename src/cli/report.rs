@@ -16,8 +16,8 @@ use crate::session::{
 use crate::state::State;
 use crate::units::{Advised, Hinted};
 use crate::view::{
-    Again, ReportOf, ReportedBackup, RunRecord, RunSummary, json_line, report_failed_text, report_html, report_json,
-    report_text,
+    Again, ReportOf, ReportedBackup, Reporter, RunRecord, RunSummary, json_line, report_failed_text, report_html,
+    report_json, report_text,
 };
 
 pub fn run(args: &ReportArgs, context: &Context) -> Result<Exit, Failure> {
@@ -47,19 +47,17 @@ pub fn run(args: &ReportArgs, context: &Context) -> Result<Exit, Failure> {
     Ok(Exit::Success)
 }
 
-/// At the end of a run. What was done is done: a report that cannot be written is told, and changes nothing.
-pub(super) fn after(context: &Context, session: &Session, ran: &Ran, summary: Option<&RunSummary>, again: Again) {
+/// Writes the report of a run, then prints its summary. A report that cannot be written is only a warning.
+pub(super) fn finish(context: &Context, session: &Session, ran: &Ran, reporter: &Reporter, again: Again) {
     let screen = &context.screen;
-    match write_after(session, ran, summary, again) {
-        Ok(path) if screen.format == Format::Human => screen.out.write(&report_text(&path, screen.style())),
-        Ok(_) => {}
-        Err(Advised { seen: why, .. }) => {
-            tracing::warn!(%why, "the report is not written");
-            if screen.format == Format::Human {
-                screen.err.write(&report_failed_text(&why, screen.err_terminal.style));
-            }
+    let warn = |Advised { seen: why, .. }: &Advised| {
+        tracing::warn!(%why, "could not write the report");
+        if screen.format == Format::Human {
+            screen.err.write(&report_failed_text(why, screen.err_terminal.style));
         }
-    }
+    };
+    reporter
+        .finish_with_report(&ran.ending, |summary| write_after(session, ran, summary, again).inspect_err(warn).ok());
 }
 
 /// At the start of a run, for whoever asks for its report later.
@@ -93,11 +91,9 @@ pub(super) fn keep_logs(state: &State, run: &str, logs: &[UnexpectedLines]) {
     }
 }
 
-fn write_after(session: &Session, ran: &Ran, summary: Option<&RunSummary>, again: Again) -> Result<PathBuf, Advised> {
+fn write_after(session: &Session, ran: &Ran, summary: &RunSummary, again: Again) -> Result<PathBuf, Advised> {
     let (state, id) = (session.state(), &ran.run.id);
-    if let Some(summary) = summary {
-        keep_logs(state, id, &summary.unexpected);
-    }
+    keep_logs(state, id, &summary.unexpected);
     let recorded = Recorded { id: id.clone(), run: state.run(id), is_under_way: false };
     let html = html(state, recorded, Some(again))?;
     kept(state, id, &html)

@@ -2,13 +2,12 @@
 
 use super::approve::Request;
 use super::args::RestoreArgs;
-use super::context::{Context, Format};
+use super::context::Context;
 use super::exit::Exit;
 use super::failure::Failure;
 use super::session::{self, Planned};
 use super::{again, approve, report};
 use crate::plan::restore::Begin;
-use crate::view::{json_line, plan_json, plan_text};
 
 pub fn run(args: &RestoreArgs, context: &Context) -> Result<Exit, Failure> {
     let bump = args.bump_revision.map(|bump| format!("-bump-revision={bump}"));
@@ -29,10 +28,7 @@ pub fn run(args: &RestoreArgs, context: &Context) -> Result<Exit, Failure> {
                 .await;
         reporter.close();
         let Planned { plan, live } = planned?;
-        match screen.format {
-            Format::Json => screen.out.write(&json_line(&plan_json(&plan))),
-            Format::Human => screen.out.write(&plan_text(&plan, screen.style())),
-        }
+        screen.show_plan(&plan);
         if !args.auto_approve {
             approve::ask(context, &session, (&plan, &live), &request).await?;
         }
@@ -43,8 +39,7 @@ pub fn run(args: &RestoreArgs, context: &Context) -> Result<Exit, Failure> {
         // Before an error is shown as well: it must not be drawn over.
         reporter.close();
         let ran = result?;
-        let summary = reporter.finish(&ran.ending);
-        report::after(context, &session, &ran, summary.as_ref(), again);
+        report::finish(context, &session, &ran, &reporter, again);
         Ok(Exit::of(&ran.ending))
     })
 }

@@ -9,7 +9,7 @@ use super::failure::Failure;
 use super::session::{self, Planned, RollbackPlanned};
 use crate::plan::rollback::{Asked, By};
 use crate::session::Session;
-use crate::view::{choices_json, choices_text, json_line, nothing_json, nothing_text, plan_json, plan_text};
+use crate::view::{choices_json, choices_text, json_line, nothing_json, nothing_text};
 
 pub fn run(args: &RollbackArgs, context: &Context) -> Result<Exit, Failure> {
     super::runtime()?.block_on(async {
@@ -20,10 +20,7 @@ pub fn run(args: &RollbackArgs, context: &Context) -> Result<Exit, Failure> {
             Made::Told(exit) => return Ok(exit),
         };
         let screen = &context.screen;
-        match screen.format {
-            Format::Json => screen.out.write(&json_line(&plan_json(&plan))),
-            Format::Human => screen.out.write(&plan_text(&plan, screen.style())),
-        }
+        screen.show_plan(&plan);
         // Not before: where there is nothing to approve, what there is to tell needs no terminal.
         if !args.auto_approve {
             let planned_by = Some(["plan", "-rollback"].as_slice());

@@ -1,18 +1,18 @@
 //! `quorate show FILE`: a saved plan, as it was shown when it was made, or for a pull request.
 
 use super::args::ShowArgs;
-use super::context::{Format, Screen};
+use super::context::Screen;
 use super::exit::Exit;
 use super::failure::Failure;
 use crate::plan::file;
-use crate::view::{json_line, plan_json, plan_markdown, plan_text};
+use crate::view::plan_markdown;
 
 pub fn run(args: &ShowArgs, screen: &Screen) -> Result<Exit, Failure> {
     let plan = file::load(&args.file)?;
-    screen.out.write(&match screen.format {
-        Format::Json => json_line(&plan_json(&plan)),
-        Format::Human if args.markdown => plan_markdown(&plan),
-        Format::Human => plan_text(&plan, screen.style()),
-    });
+    if args.markdown {
+        screen.out.write(&plan_markdown(&plan));
+    } else {
+        screen.show_plan(&plan);
+    }
     Ok(Exit::Success)
 }

@@ -5,7 +5,7 @@ use super::context::{Context, Format};
 use super::exit::Exit;
 use super::failure::Failure;
 use super::session;
-use crate::view::{json_line, status_json, status_text, under_way_text};
+use crate::view::{json_line, status_json, status_text, under_way_text, verbose_status_text};
 
 pub fn run(context: &Context) -> Result<Exit, Failure> {
     let session = session::open(context)?.in_a_hurry();
@@ -21,6 +21,7 @@ pub fn run(context: &Context) -> Result<Exit, Failure> {
     }
     screen.out.write(&match screen.format {
         Format::Json => json_line(&status_json(&status)),
+        Format::Human if screen.verbose => verbose_status_text(&status, screen.style()),
         Format::Human => status_text(&status, screen.style()),
     });
     Ok(if status.is_well() { Exit::Success } else { Exit::Found })

@@ -54,6 +54,7 @@ fn judge_plan(plan: &Plan, path: &Path) {
     assert_eq!(std::fs::read(path).expect("it was saved"), bytes);
     for width in [40, 120] {
         fit_to_be_shown(&plan_text(plan, Style::plain(width)));
+        fit_to_be_shown(&crate::view::verbose_plan_text(plan, Style::plain(width)));
     }
     fit_to_be_shown(&saved_text(plan, Some(path), &AGAIN, STYLE));
     fit_as_json(&plan_json(plan));

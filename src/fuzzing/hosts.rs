@@ -118,6 +118,7 @@ fn decide(declared: &Cluster, facts: HostFacts, others: [HostFacts; 2]) -> Optio
     match plan(&input) {
         Ok(plan) => {
             fit_to_be_shown(&plan_text(&plan, Style::plain(80)));
+            fit_to_be_shown(&crate::view::verbose_plan_text(&plan, Style::plain(80)));
             let text = serde_json::to_vec(&plan).expect("a plan is saved");
             assert_eq!(serde_json::from_slice::<Plan>(&text).expect("and read back"), plan);
             Some(plan)

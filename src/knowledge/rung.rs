@@ -43,6 +43,9 @@ pub struct Change {
     /// For which new versions.
     pub targets: Versions,
     pub affects: Affected,
+    /// It applies to nearly every cluster, so a plan lists it among the advisories instead of warning about it.
+    #[serde(skip)]
+    pub general: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -325,9 +328,10 @@ pub(super) fn targets(reader: &mut Reader) -> Result<Versions, Problem> {
 impl Change {
     fn read(mut reader: Reader) -> Result<Self, Problem> {
         let (fact, targets) = (reader.fact()?, targets(&mut reader)?);
+        let general = reader.optional("general")?.unwrap_or(false);
         let affects = reader.rest()?;
         reader.done()?;
-        Ok(Self { fact, targets, affects })
+        Ok(Self { fact, targets, affects, general })
     }
 
     /// Options that it names; the loader checks that they exist.

@@ -36,6 +36,7 @@ pub use health::drift::{drift_json, drift_junit, drift_junit_failed, drift_markd
 pub use health::drift_page::page_html;
 pub use health::metrics::{Looked, drift_metrics, watch_metrics};
 pub use health::notice::{Alert, alerts_json, change_json};
+pub(crate) use health::status::verbose_status_text;
 pub use health::status::{status_json, status_text};
 pub use import::{import_json, import_text};
 pub use json::{JSON_FORMAT, error_json, json_line, plan_json, refusals_json, stale_json};
@@ -44,14 +45,17 @@ pub use notes::{
     report_text, saved_text, variable_text, version_json, version_text,
 };
 pub use plans::choices::{choices_json, choices_text, nothing_json, nothing_text};
+pub use plans::diff::{plan_text, rung_text};
 pub use plans::graph::{GraphKind, plan_graph};
 pub use plans::markdown::plan_markdown;
-pub use plans::plan::{last_line, plan_text, rung_text};
+pub use plans::plan::last_line;
+pub(crate) use plans::plan::verbose_plan_text;
 pub use plans::refusal::{error_text, more_about, refusals_text, ruled_error_text, stale_text};
 pub use progress::availability::Climbed;
 pub use progress::last_words::LastWords;
+pub use progress::logs::unexpected_text;
 pub use progress::reporter::{Clock, Face, Reporter};
-pub use progress::summary::{RunSummary, summary_text, unexpected_text};
+pub use progress::summary::{RunSummary, summary_text};
 pub use records::backups::backups_text;
 pub use records::history::{RunRecord, RunState, history_json, history_text, runs_json, runs_text};
 pub use records::kept::{

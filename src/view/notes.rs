@@ -1,4 +1,4 @@
-//! Small things that commands say.
+//! Short messages and prompts that commands print.
 
 use std::path::Path;
 
@@ -12,43 +12,46 @@ use crate::view::output::Output;
 use crate::view::plans::plan::last_line;
 use crate::view::terminal::page::{Page, Style, Tone, paint};
 
-/// Lines around a change that are shown with it.
+/// Lines of context around each change in a diff.
 const CONTEXT_LINES: usize = 3;
 
-/// After a plan: how to do exactly that.
+/// The footer of a plan: the command that applies it.
 #[must_use]
 pub fn saved_text(plan: &Plan, file: Option<&Path>, again: &Again, style: Style) -> String {
     let mut page = Page::new(style);
     match file {
         Some(path) => {
             page.blank();
-            page.text(0, Tone::Plain, &format!("Saved to {}. To do exactly this:", path.display()));
+            page.text(0, Tone::Plain, &format!("Saved to {}. To apply exactly this plan, run:", path.display()));
             again.write(&mut page);
         }
         None if !plan.is_empty() => {
             page.blank();
-            page.text(0, Tone::Faint, "Nothing was changed. To do this:");
+            page.text(
+                0,
+                Tone::Faint,
+                "Nothing was changed. Use -out=FILE to save this plan, or -verbose for details. To apply it, run:",
+            );
             again.write(&mut page);
-            page.text(0, Tone::Faint, "To save it and do exactly this later: the same plan with -out=FILE");
         }
         None => {}
     }
     page.finish()
 }
 
-/// Before a saved plan is done.
+/// The first line of `apply` with a saved plan.
 #[must_use]
 pub fn applying_text(plan: &Plan, file: &Path, style: Style) -> String {
     let mut page = Page::new(style);
     page.text(
         0,
         Tone::Strong,
-        &format!("Cluster {}, as saved in {}: {}", plan.cluster, file.display(), last_line(plan)),
+        &format!("Applying {} to cluster {}. {}", file.display(), plan.cluster, last_line(plan)),
     );
     page.finish()
 }
 
-/// Where the report of a run is.
+/// The path of a run's report.
 #[must_use]
 pub fn report_text(path: &Path, style: Style) -> String {
     let mut page = Page::new(style);
@@ -61,16 +64,16 @@ pub fn report_json(run: &str, path: &Path, bytes: usize) -> Value {
     Output::Report { run, path: path.display().to_string(), bytes }.to_value()
 }
 
-/// The run is over, whatever becomes of its report.
+/// A warning that the report could not be written. The run's outcome is not affected.
 #[must_use]
 pub fn report_failed_text(why: &str, style: Style) -> String {
     let mut page = Page::new(style);
-    let text = format!("Warning: the report of the run is not written: {why}. Later: quorate report");
+    let text = format!("Warning: could not write the run's report: {why}. To retry, run: quorate report");
     page.text(0, Tone::Warn, &text);
     page.finish()
 }
 
-/// The question before something is touched; the answer is typed after it.
+/// The approval prompt. It does not end with a newline, so the answer is typed on the same line.
 #[must_use]
 pub fn question_text(question: &str, what: &str, style: Style) -> String {
     let mut page = Page::new(style);
@@ -82,7 +85,7 @@ pub fn question_text(question: &str, what: &str, style: Style) -> String {
     page.finish() + "  " + &paint(style.color, Tone::Strong, "Enter a value:") + " "
 }
 
-/// Asks for the value of a variable that has none.
+/// The prompt for a variable that has no value.
 #[must_use]
 pub fn variable_text(name: &str, description: &str, style: Style) -> String {
     let mut page = Page::new(style);
@@ -95,13 +98,13 @@ pub fn variable_text(name: &str, description: &str, style: Style) -> String {
     page.finish() + "  " + &paint(style.color, Tone::Strong, "Enter a value:") + " "
 }
 
-/// What `fmt` says of a file that it changed, or would.
+/// The line that `fmt` prints for a file that it changed or would change.
 #[must_use]
 pub fn changed_file_text(name: &str) -> String {
     escape(name) + "\n"
 }
 
-/// What changes in a file, as `diff -u` shows it.
+/// A unified diff of one file.
 #[must_use]
 pub fn diff_text(name: &str, old: &str, new: &str, style: Style) -> String {
     let diff = similar::TextDiff::from_lines(old, new);

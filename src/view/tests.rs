@@ -30,39 +30,48 @@ fn all_plans() -> [Plan; 7] {
     [upgrade(), held_upgrade(), upgrade_with_settle(), mixed(), creation(), whole_rollback(), nothing_to_do()]
 }
 
+/// The default view at all widths, then the verbose one.
+fn both_views(plan: &Plan) -> String {
+    format!(
+        "{}\n-verbose\n{}",
+        at_all_widths(|style| plan_text(plan, style)),
+        verbose_plan_text(plan, Style::plain(100))
+    )
+}
+
 #[test]
 fn plan_of_an_upgrade() {
-    assert_snapshot!(at_all_widths(|style| plan_text(&fixtures::upgrade(), style)));
+    assert_snapshot!(both_views(&fixtures::upgrade()));
 }
 
 #[test]
 fn plan_held_before_the_point_of_no_return() {
-    assert_snapshot!(plan_text(&fixtures::held_upgrade(), Style::plain(100)));
+    assert_snapshot!(both_views(&fixtures::held_upgrade()));
 }
 
 #[test]
 fn plan_with_the_settle_rule() {
-    assert_snapshot!(at_all_widths(|style| plan_text(&fixtures::upgrade_with_settle(), style)));
+    assert_snapshot!(both_views(&fixtures::upgrade_with_settle()));
 }
 
 #[test]
 fn plan_of_a_mixed_cluster() {
-    assert_snapshot!(at_all_widths(|style| plan_text(&fixtures::mixed(), style)));
+    assert_snapshot!(both_views(&fixtures::mixed()));
 }
 
 #[test]
 fn plan_of_a_creation() {
-    assert_snapshot!(at_all_widths(|style| plan_text(&fixtures::creation(), style)));
+    assert_snapshot!(both_views(&fixtures::creation()));
 }
 
 #[test]
 fn plan_of_a_whole_rollback() {
-    assert_snapshot!(at_all_widths(|style| plan_text(&fixtures::whole_rollback(), style)));
+    assert_snapshot!(both_views(&fixtures::whole_rollback()));
 }
 
 #[test]
 fn plan_of_nothing() {
-    assert_snapshot!(at_all_widths(|style| plan_text(&fixtures::nothing_to_do(), style)));
+    assert_snapshot!(both_views(&fixtures::nothing_to_do()));
 }
 
 #[test]
@@ -78,7 +87,8 @@ fn no_line_is_wider_than_the_page() {
     };
     for plan in all_plans() {
         for width in [40, 60, 100, 200] {
-            for line in plan_text(&plan, Style::plain(width)).lines() {
+            let style = Style::plain(width);
+            for line in (plan_text(&plan, style) + &verbose_plan_text(&plan, style)).lines() {
                 assert!(measure_text_width(line) <= width || is_whole(line), "{width}: {line}");
             }
         }
@@ -223,11 +233,15 @@ fn steady_clock() -> Clock {
     }
 }
 
-fn told(run: (Vec<Event>, Ending), face: Face, color: Color) -> String {
+fn reported(run: (Vec<Event>, Ending), face: Face, color: Color) -> String {
+    reported_with(run, face, color, false)
+}
+fn reported_with(run: (Vec<Event>, Ending), face: Face, color: Color, verbose: bool) -> String {
     let out = Shared::default();
     let style = Style { width: 100, color };
     let plan = fixtures::upgrade();
-    let reporter = Reporter::new(Some((&plan, Again::default())), face, style, Output::to(out.clone()), steady_clock());
+    let reporter = Reporter::new(Some((&plan, Again::default())), face, style, Output::to(out.clone()), steady_clock())
+        .verbose(verbose);
     for event in &run.0 {
         reporter.event(event);
     }
@@ -237,26 +251,54 @@ fn told(run: (Vec<Event>, Ending), face: Face, color: Color) -> String {
 
 #[test]
 fn a_good_run_in_a_pipe() {
-    assert_snapshot!(told(runs::good(), Face::Lines, Color::Off));
+    assert_snapshot!(reported(runs::good(), Face::Lines, Color::Off));
+}
+
+#[test]
+fn a_verbose_run_reports_every_operation() {
+    let runs = [runs::good(), runs::failed()].map(|run| reported_with(run, Face::Lines, Color::Off, true));
+    assert_snapshot!(runs.join("\n"));
+}
+
+#[test]
+fn a_run_prints_one_line_for_each_step_and_its_outcome_last() {
+    let text = reported(runs::good(), Face::Lines, Color::Off);
+    assert_eq!(text.lines().filter(|line| line.contains("/7] ")).count(), 7, "{text}");
+    assert!(text.lines().next_back().is_some_and(|line| line.starts_with("Done in ")), "{text}");
+}
+
+#[test]
+fn a_long_wait_in_a_pipe_is_reported_every_30_seconds() {
+    let (mut events, ending) = runs::good();
+    let step = crate::plan::model::StepId(1);
+    let waiting = Event::Waiting {
+        step,
+        for_what: vec!["a slow member".to_owned()],
+        waited_ms: 5000,
+        bound_ms: 600_000,
+        soaking: false,
+    };
+    events.splice(1..1, std::iter::repeat_n(waiting, 70));
+    assert_eq!(reported((events, ending), Face::Lines, Color::Off).matches("for: a slow member").count(), 2);
 }
 
 #[test]
 fn a_failed_run_in_a_pipe() {
-    assert_snapshot!(told(runs::failed(), Face::Lines, Color::Off));
+    assert_snapshot!(reported(runs::failed(), Face::Lines, Color::Off));
 }
 
-/// Members in hand that do not answer are not told of, a stall that clients feel is.
+/// Failed requests to the current member are not reported, but a cluster-wide stall is.
 #[test]
 fn a_watched_run_in_a_pipe() {
-    assert_snapshot!(told(runs::watched(), Face::Lines, Color::Off));
+    assert_snapshot!(reported(runs::watched(), Face::Lines, Color::Off));
 }
 
 #[test]
 fn a_run_in_which_clients_stalled_too_long_in_a_pipe() {
-    assert_snapshot!(told(runs::stalled(), Face::Lines, Color::Off));
+    assert_snapshot!(reported(runs::stalled(), Face::Lines, Color::Off));
 }
 
-/// It is drawn on a terminal, and nowhere else.
+/// Only the live view shows it.
 #[test]
 fn the_strip_is_no_line_and_no_json() {
     let member = MemberStrip {
@@ -268,21 +310,21 @@ fn the_strip_is_no_line_and_no_json() {
     };
     let strip = Event::Strip { members: vec![member] };
     let (mut events, ending) = runs::watched();
-    let without = [Face::Lines, Face::Json].map(|face| told((events.clone(), ending.clone()), face, Color::Off));
+    let without = [Face::Lines, Face::Json].map(|face| reported((events.clone(), ending.clone()), face, Color::Off));
     events.insert(3, strip);
-    let with = [Face::Lines, Face::Json].map(|face| told((events.clone(), ending.clone()), face, Color::Off));
-    // Its time passes all the same.
+    let with = [Face::Lines, Face::Json].map(|face| reported((events.clone(), ending.clone()), face, Color::Off));
+    // The extra event advances the clock, so only the number of lines can be compared.
     assert_eq!(with.map(|text| text.lines().count()), without.map(|text| text.lines().count()));
 }
 
 #[test]
 fn an_interrupted_run_in_a_pipe() {
-    assert_snapshot!(told(runs::interrupted(), Face::Lines, Color::Off));
+    assert_snapshot!(reported(runs::interrupted(), Face::Lines, Color::Off));
 }
 
 #[test]
 fn every_line_in_a_pipe_is_whole_and_has_its_time() {
-    let text = told(runs::failed(), Face::Lines, Color::Off);
+    let text = reported(runs::failed(), Face::Lines, Color::Off);
     let (log, summary) = text.split_once("\n\n").unwrap();
     assert!(log.lines().all(|line| line.starts_with("2026-01-02T15:")), "{log}");
     assert!(!text.chars().any(|c| c != '\n' && is_hidden(c)));
@@ -293,7 +335,7 @@ fn every_line_in_a_pipe_is_whole_and_has_its_time() {
 #[test]
 fn a_run_as_json_is_one_object_a_line() {
     let (events, ending) = runs::failed();
-    let text = told((events.clone(), ending), Face::Json, Color::On);
+    let text = reported((events.clone(), ending), Face::Json, Color::On);
     let lines: Vec<serde_json::Value> = text.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
     assert_eq!(lines.len(), events.len() + 1);
     for (line, event) in lines.iter().zip(&events) {

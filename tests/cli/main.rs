@@ -206,7 +206,7 @@ fn wrong_usage_ends_with_1_and_a_hint() {
         (&["plan", "--no-such-thing"], "quorate plan has no option \"-no-such-thing\""),
         (&["apply", "a.plan", "b.plan"], "quorate apply does not take \"b.plan\""),
         (&["completion", "tcsh"], "bash, zsh and fish"),
-        (&["plan", "-target=m1"], "do: a cluster is taken from version to version as a whole"),
+        (&["plan", "-target=m1"], "Fix: a cluster is taken from version to version as a whole"),
         (&["show"], "FILE"),
         (&["plan", "-out"], "FILE"),
         (&["plan", "-json=yes"], "-json takes no value"),
@@ -251,7 +251,7 @@ fn where_no_host_can_be_looked_at_status_and_drift_are_errors() {
         assert_code(&output, 1);
         assert!(output.stdout.is_empty(), "{}", stdout(&output));
         let said = stderr(&output).split_whitespace().collect::<Vec<_>>().join(" ");
-        assert!(said.contains("no host of cluster prod can be looked at: m1:") && said.contains("do:"), "{said}");
+        assert!(said.contains("no host of cluster prod can be looked at: m1:") && said.contains("Fix:"), "{said}");
     }
     assert!(std::fs::read_to_string(folder.path().join("drift.xml")).unwrap().contains("errors=\"1\""));
     let output = run(&folder, &["drift", "-json", "-prometheus=drift.prom"]);
@@ -352,7 +352,8 @@ fn the_environment_says_how_it_looks() {
     let narrow = show("COLUMNS", "40", &[]);
     let wide = show("COLUMNS", "200", &[]);
     assert!(narrow.lines().count() > wide.lines().count());
-    let words = |text: &str| text.split_whitespace().filter(|word| !word.contains('─')).collect::<Vec<_>>().join(" ");
+    // A narrow plan separates a step from its estimate with a comma instead of a column.
+    let words = |text: &str| text.replace(',', "").split_whitespace().collect::<Vec<_>>().join(" ");
     assert_eq!(words(&narrow), words(&wide));
 }
 

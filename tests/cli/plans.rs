@@ -110,8 +110,8 @@ fn what_is_not_a_saved_plan_is_told_apart() {
             let output = run(&folder, &[command, "odd.plan"]);
             assert_code(&output, 1);
             let text = stderr(&output).split_whitespace().collect::<Vec<_>>().join(" ");
-            assert!(text.contains(told) && text.contains("do:"), "{told}: {text}");
-            assert!(text.ends_with("quorate explain saved-plan-whole"), "{text}");
+            assert!(text.contains(told) && text.contains("Fix:"), "{told}: {text}");
+            assert!(text.contains("Details: quorate explain saved-plan-whole"), "{text}");
         }
     }
 }

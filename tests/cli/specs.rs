@@ -40,7 +40,7 @@ fn a_spec_is_validated_with_its_variables() {
     assert_eq!(json["diagnostics"][0]["labels"][0]["file"], "main.hcl");
     assert_eq!(json["diagnostics"][0]["rule"], "spec-value");
     let said = stderr(&run(&folder, &["validate", "-var=etcd_version=latest"]));
-    assert!(said.ends_with("More about it: quorate explain spec-value\n"), "{said}");
+    assert!(said.ends_with("Details: quorate explain spec-value\n"), "{said}");
     let said = stderr(&run(&folder, &["validate", "-var=etcd_version=3.2"]));
     assert!(said.contains("\"3.2.32\""), "{said}");
     let said = stderr(&run(&folder, &["apply", "-var", "password", "hunter2"]));
@@ -71,8 +71,8 @@ fn every_error_names_a_rule_that_explain_knows() {
         let output = run(&folder, args);
         assert_code(&output, 1);
         let said = stderr(&output);
-        assert!(said.ends_with(&format!("More about it: quorate explain {rule}\n")), "{args:?}: {said}");
-        assert!(said.contains("do: "), "{args:?}: {said}");
+        assert!(said.contains(&format!("Details: quorate explain {rule}\n")), "{args:?}: {said}");
+        assert!(said.contains("Fix: ") || said.contains("do: "), "{args:?}: {said}");
         assert_code(&run(&folder, &["explain", rule]), 0);
     }
 }
@@ -229,11 +229,11 @@ fn a_folder_of_modules_that_is_wrong_is_named_with_what_to_do() {
     std::fs::create_dir_all(folder.path().join("own/etcd")).unwrap();
     std::fs::write(folder.path().join("own/etcd/mine.hcl"), "flag \"x\" {\n}\n").unwrap();
     let said = stderr(&with_modules(&folder, "own"));
-    assert!(said.contains("mine.hcl") && said.contains("do: "), "{said}");
+    assert!(said.contains("mine.hcl") && said.contains("Fix: "), "{said}");
 
     // The folder of the knowledge itself, one too deep: nothing in it would be read.
     let said = stderr(&with_modules(&folder, "own/etcd"));
-    assert!(said.contains("own/etcd") && said.contains("neither a folder") && said.contains("do: "), "{said}");
+    assert!(said.contains("own/etcd") && said.contains("neither a folder") && said.contains("Fix: "), "{said}");
 }
 
 #[test]

@@ -10,7 +10,7 @@ begin() {
   shift
   runs_before=$(journals)
   "${IN_NET[@]}" env --default-signal=INT,HUP,TERM "${CONTROLLER_ENV[@]}" "$QUORATE" -chdir="$SPEC" apply -auto-approve \
-    -var "release=$version" "$@" >"$WORK/apply" 2>&1 </dev/null &
+    -verbose -var "release=$version" "$@" >"$WORK/apply" 2>&1 </dev/null &
   APPLY=$!
   on_exit end_process "$APPLY"
   wait_for 90 "the run's journal" its_journal_or_end

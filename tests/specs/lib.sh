@@ -38,10 +38,17 @@ endpoints() {
 }
 endpoint() { echo "http://127.0.0.1:$(sed -n "s/^ports = .*$1_client = \([0-9]*\).*/\1/p" "$SPEC/test.auto.hclvars")"; }
 
+# Most scripts check details, so these helpers pass -verbose to the commands that have it. For the default output, run
+# "$QUORATE" itself.
 quorate() {
-  local command=$1
-  shift
-  "${IN_NET[@]}" "$QUORATE" -chdir="$SPEC" "$command" "$@"
+  local command
+  with_verbose "$1"
+  "${IN_NET[@]}" "$QUORATE" -chdir="$SPEC" "${command[@]}" "${@:2}"
+}
+# with_verbose COMMAND: sets the caller's array `command`.
+with_verbose() {
+  command=("$1")
+  case $1 in plan | apply | show | rollback | restore | status) command+=(-verbose) ;; esac
 }
 
 # bad_release DIR DEFINE...: the 3.2.32 of DIR has the etcd of bad_etcd.c. BAD_REAL:
@@ -198,10 +205,11 @@ processes_watched() { (($(grep -c '^-- all processes' "$1") > 20)) || fail "the 
 # in_background ARG...: quorate with these arguments; returns when its run has begun, or it has ended. Its process is
 # $RUN, what it says in $WORK/run.
 in_background() {
-  local before
+  local before command
   before=$(journals)
+  with_verbose "$1"
   # A shell's background jobs ignore SIGINT; one that a person starts does not.
-  "${IN_NET[@]}" env --default-signal=INT,HUP,TERM "$QUORATE" -chdir="$SPEC" "$@" >"$WORK/run" 2>&1 </dev/null &
+  "${IN_NET[@]}" env --default-signal=INT,HUP,TERM "$QUORATE" -chdir="$SPEC" "${command[@]}" "${@:2}" >"$WORK/run" 2>&1 </dev/null &
   RUN=$!
   on_exit end_process "$RUN"
   wait_for 90 "the run's journal" begun_or_ended "$before"

@@ -34,6 +34,22 @@ log "own-comparison-took-long" {
   what   = "quorate has each member compute a hash of all its keys, to compare them; that takes longer than a usual request."
 }
 
+log "own-check-took-long" {
+  in     = "3.2+"
+  class  = "expected"
+  moment = "any-time"
+  regex  = "(took too long|request stats).*(alarm:<> |limit:1 keys_only:true|key:[^a-z0-9]+000[^a-z0-9 ]+ (serializable:true )?[^a-z ]|range_end:[^a-z0-9]+000[^a-z0-9 ]+ (revision:[0-9]+ )?(serializable:true )?count_only:true)|(alarm:<> |limit:1 keys_only:true|key:[^a-z0-9]+000[^a-z0-9 ]+ (serializable:true )?[^a-z ]|range_end:[^a-z0-9]+000[^a-z0-9 ]+ (revision:[0-9]+ )?(serializable:true )?count_only:true).*took too long"
+  what   = "One of quorate's own requests was slow: a health check, a key count, an alarm listing or a raft no-op. Gates judge the member's health separately."
+}
+
+log "own-maintenance-took-long" {
+  in     = "3.4+"
+  class  = "expected"
+  moment = "any-time"
+  regex  = "request stats.*Maintenance/(Alarm|Status|MoveLeader|Downgrade)"
+  what   = "One of quorate's own maintenance requests was slow. Each has a timeout, and the run fails if that is exceeded."
+}
+
 log "peer-stream-read-failed" {
   in     = "2.0..3.5"
   class  = "expected"

@@ -3,18 +3,21 @@ rung "2.1" "2.2" {
   sources = ["guide Documentation/upgrade_2_2.md"]
 
   change "new-members-call-old-ones-unhealthy" {
+    general = true
     affects = "every-member"
     what    = "While versions are mixed, 2.2 members log that the connection to each 2.1 peer is unhealthy."
     why     = "2.1 does not know the health check between members. The warning says nothing of their state and ends with the last upgrade."
   }
 
   change "log-lines-have-levels" {
+    general = true
     affects = "every-member"
     what    = "Log lines on stderr get a time to the microsecond and a level (\"W | rafthttp: ...\"); a log parser may need to know."
     sources = ["guide Documentation/upgrade_2_2.md", "observed 2.1.1, 2.2.5"]
   }
 
   change "runtime-log-level" {
+    general = true
     affects = "every-member"
     what    = "PUT /config/local/log changes the log level of a running member."
     sources = ["code v2.2.5:etcdserver/etcdhttp/client.go"]

@@ -36,6 +36,7 @@ rung "2.3" "3.0" {
   }
 
   change "v3-database-appears" {
+    general = true
     affects = "every-member"
     what    = "member/snap/db appears in the data directory. v3 data have a quota of 2 GB unless quota-backend-bytes says otherwise."
     sources = ["code v3.0.17:etcdserver/quota.go"]

@@ -13,6 +13,7 @@ rung "3.0" "3.1" {
   }
 
   change "strict-reconfig-check-on" {
+    general = true
     affects = "members-without"
     options = ["strict-reconfig-check"]
     what    = "strict-reconfig-check is on by default: a change of members that would lose quorum is refused."

@@ -12,6 +12,7 @@ rung "3.1" "3.2" {
   }
 
   change "snapshot-count-100000" {
+    general = true
     affects = "members-without"
     options = ["snapshot-count"]
     what    = "snapshot-count is 100,000 instead of 10,000 by default: more raft entries stay in memory, and a slow follower has more time to catch up."
@@ -20,6 +21,7 @@ rung "3.1" "3.2" {
   }
 
   change "request-size-limit" {
+    general = true
     to      = "3.2.10+"
     affects = "members-without"
     options = ["max-request-bytes"]

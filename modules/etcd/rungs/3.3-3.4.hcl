@@ -38,6 +38,7 @@ rung "3.3" "3.4" {
   }
 
   change "cors-allows-all" {
+    general = true
     affects = "members-without"
     options = ["cors"]
     what    = "cors is '*' by default instead of empty."
@@ -52,6 +53,7 @@ rung "3.3" "3.4" {
   }
 
   change "snapshot-file-mode-0600" {
+    general = true
     affects = "every-member"
     what    = "Snapshot files are written with mode 0600."
     sources = ["changelog 3.4"]

@@ -41,6 +41,7 @@ rung "3.4" "3.5" {
   }
 
   change "logger-zap" {
+    general = true
     affects = "members-without"
     options = ["logger"]
     what    = "Logs are JSON lines (zap) by default."
@@ -48,6 +49,7 @@ rung "3.4" "3.5" {
   }
 
   change "pre-vote-on" {
+    general = true
     affects = "members-without"
     options = ["pre-vote"]
     what    = "pre-vote is true by default: a member that was cut off no longer disturbs the leader when it comes back."

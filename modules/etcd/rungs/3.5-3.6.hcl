@@ -57,6 +57,7 @@ rung "3.5" "3.6" {
   }
 
   change "members-taken-for-removed-3.6" {
+    general = true
     affects = "members-without-raft-snapshot"
     what    = "Where a cluster came to 3.5.26 or later from 3.4 or older, nothing had been written through the v3 API by then, and there was no raft snapshot, its database says of members that they are removed. 3.5 does not look at that; the first 3.6 member would refuse the others, and quorum would be lost. quorate looks for it in the backup that it takes before the first stop, and ends there if it finds it."
     why     = "3.5.26 and later clean the database of members that the v2 store does not have yet while they go through the log from its beginning."
@@ -65,6 +66,7 @@ rung "3.5" "3.6" {
   }
 
   change "snapshot-count-10000" {
+    general = true
     affects = "members-without"
     options = ["snapshot-count"]
     what    = "snapshot-count is 10,000 again by default."
@@ -72,12 +74,14 @@ rung "3.5" "3.6" {
   }
 
   change "experimental-options-renamed" {
+    general = true
     affects = "every-member"
     what    = "Most experimental- options have a name of their own or are feature gates; the old names still work and are deprecated. 3.7 does not know them."
     fix     = "Rename them now."
   }
 
   change "no-clients-on-the-peer-port" {
+    general = true
     affects = "every-member"
     what    = "Requests of clients are no longer served on the peer port."
     sources = ["issue #13565"]

@@ -29,6 +29,7 @@ rung "3.6" "3.7" {
   }
 
   change "slow-requests-warn-at-300ms" {
+    general = true
     affects = "members-without"
     options = ["warning-unary-request-duration"]
     what    = "The default of warning-unary-request-duration is shown as 300ms."

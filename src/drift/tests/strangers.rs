@@ -40,7 +40,7 @@ fn one_among_members_that_are_well() {
     assert_eq!(why(&status, 0), "its data is of another cluster: it serves bad, and the declared one is c0ffee00");
     assert_eq!((&m2.unwell, &m3.unwell), (&None, &None));
     let text = status_text(&status, Style::plain(100));
-    assert!(text.contains("m1  STRANGER   etcd 3.5.33 · serves another cluster · alarm NOSPACE"), "{text}");
+    assert!(text.lines().any(|row| row.starts_with("| m1 ") && row.contains("in another cluster, NOSPACE")), "{text}");
     // That is all there is to say: its leader, its list, its alarm and its version are not the cluster's.
     assert_eq!(checks(&status), [Check::OneCluster]);
     let older = with_alarm.etcd("m1", |etcd| etcd.cluster_version = Some(version("3.4.0")));
@@ -89,9 +89,9 @@ fn where_it_cannot_be_told_which_cluster_is_the_declared_one_nobody_is_blamed() 
     assert_eq!(why(&status, 1), "it serves bae, others serve bad: which is the declared cluster cannot be told");
     assert!(status.members.iter().all(|member| member.role != Role::Stranger && member.behind_leader.is_none()));
     let text = status_text(&status, Style::plain(100));
-    assert!(text.contains("it cannot be told whether it has a quorum"), "{text}");
-    assert!(text.contains("cannot be told: members serve different clusters"), "{text}");
-    assert!(!text.contains("UNHEALTHY") && !text.contains("STRANGER"), "{text}");
+    assert!(text.contains("may have lost quorum"), "{text}");
+    assert!(text.contains("unknown: the members belong to different clusters"), "{text}");
+    assert!(!text.contains("| unhealthy") && !text.contains("in another cluster"), "{text}");
     let told = told(there);
     told.finds(&[Check::OneCluster, Check::MemberRunning]);
     let drift = told.drift();
@@ -131,7 +131,7 @@ fn what_is_not_seen_is_not_taken_for_dead() {
     let quorum = status.quorum.unwrap();
     assert_eq!((quorum.serving, quorum.out_of_sight, quorum.held), (1, 2, Some(true)));
     let text = status_text(&status, Style::plain(100));
-    assert!(text.starts_with("Cluster prod: it serves, and "), "{text}");
+    assert!(text.starts_with("Cluster prod is degraded: "), "{text}");
     assert!(!checks(&status).contains(&Check::OneLeader), "{text}");
     let cut_off = hosts_gone.every_etcd(|etcd| (etcd.leader, etcd.unhealthy) = (None, Some("false".to_owned())));
     assert_eq!(status_of(&cut_off).quorum.unwrap().held, Some(false));
@@ -155,7 +155,7 @@ fn a_voter_that_nobody_declared_may_be_dead() {
 fn a_full_cluster_takes_no_writes() {
     let status = status_of(&healthy("3.7.1").alarm("NOSPACE", 2));
     let text = status_text(&status, Style::plain(100));
-    assert!(text.starts_with("Cluster prod: it takes no writes: its space is used up."), "{text}");
+    assert!(text.starts_with("Cluster prod is out of space and rejects writes:"), "{text}");
     assert!(text.contains("compact, defragment each member"), "{text}");
 }
 

@@ -222,3 +222,32 @@ fn an_alarm_that_a_start_replays_names_no_cause() {
     assert!(!is_trouble("I | etcdserver: alarm disarmed action:DEACTIVATE memberID:6100725802343205465 alarm:NOSPACE"));
     assert!(is_trouble("W | etcdserver/api/etcdhttp: /health error due to memberID:6100725802343205465 alarm:NOSPACE"));
 }
+
+#[test]
+fn slow_requests_of_quorate_are_expected_and_those_of_clients_are_not() {
+    let knowledge = knowledge();
+    let slow = |request: &str| {
+        let request = serde_json::Value::from(request);
+        format!(r#"{{"level":"warn","msg":"apply request took too long","took":"1.2s","request":{request}}}"#)
+    };
+    let stats =
+        |call: &str| format!(r#"{{"level":"warn","msg":"request stats","response type":"/etcdserverpb.{call}"}}"#);
+    for line in [
+        slow("header:<ID:3276266133222809364 > alarm:<> "),
+        slow("limit:1 keys_only:true "),
+        slow(r#"key:"\000" "#),
+        slow(r#"key:"\000" serializable:true "#),
+        slow(r#"key:"\000" range_end:"\000" serializable:true count_only:true "#),
+        stats("Maintenance/Alarm"),
+    ] {
+        assert!(expected(&knowledge, "3.5.33", &line).fact.name.starts_with("own-"), "{line}");
+    }
+    for line in [
+        slow(r#"header:<ID:1 > put:<key:"a" value_size:1 >"#),
+        slow(r#"key:"\000" range_end:"\000" "#),
+        slow(r#"key:"/registry/pods/" range_end:"/registry/pods0" count_only:true "#),
+        stats("KV/Txn"),
+    ] {
+        assert!(matches!(knowledge.classify_log_line(&version("3.5.33"), &line), LogVerdict::Unexpected(_)), "{line}");
+    }
+}

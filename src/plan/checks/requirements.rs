@@ -6,6 +6,7 @@ use crate::knowledge::{
 use crate::observe::inventory::MemberFacts;
 use crate::plan::checks::advice;
 use crate::plan::checks::findings::{Findings, Words};
+use crate::plan::model::Note;
 use crate::plan::path::target::Way;
 use crate::plan::steps::v2_content;
 use crate::plan::steps::{first_write, raft_snapshots, settings};
@@ -50,9 +51,14 @@ pub fn check(
     for hazard in rung.hazards_for(&way.to) {
         hazard_of(hazard, (knowledge, way), survey, findings);
     }
-    for change in rung.changes_for(&way.to) {
-        silent_change(change, survey, findings);
-    }
+    let specific = rung.changes_for(&way.to).filter(|change| !change.general);
+    findings.warnings.extend(specific.filter_map(|change| silent_change(change, survey)));
+}
+
+/// The changes of a rung that apply to nearly every cluster. A plan lists them as advisories.
+pub fn general_changes(rung: &Rung, way: &Way, survey: &Survey<'_>) -> Vec<Note> {
+    let general = rung.changes_for(&way.to).filter(|change| change.general);
+    general.filter_map(|change| silent_change(change, survey)).collect()
 }
 
 /// Appends a sentence to the advice of the refusals that `check` adds. The advice in `modules/etcd` covers only the
@@ -307,7 +313,7 @@ fn hazard_of(hazard: &Hazard, (knowledge, way): (&Knowledge, &Way), survey: &Sur
     }
 }
 
-fn silent_change(change: &Change, survey: &Survey<'_>, findings: &mut Findings) {
+fn silent_change(change: &Change, survey: &Survey<'_>) -> Option<Note> {
     let sets = |member: &Surveyed<'_>, options: &[String]| {
         member.facts().is_some_and(|facts| options.iter().any(|option| facts.option(option).is_some()))
     };
@@ -325,9 +331,9 @@ fn silent_change(change: &Change, survey: &Survey<'_>, findings: &mut Findings) 
     let names: Vec<String> =
         survey.members.iter().filter(|member| affected(member)).map(|member| member.view.name.to_string()).collect();
     if names.is_empty() {
-        return;
+        return None;
     }
     let whom = if names.len() == survey.members.len() { "all members".to_owned() } else { names.join(", ") };
     let source = change.fact.sources.first().map(ToString::to_string);
-    findings.warn(&change.fact, None, format!("{} ({whom})", change.fact.what), source.as_deref());
+    Some(Note { rule: change.fact.name.clone(), member: None, text: format!("{} ({whom})", change.fact.what), source })
 }

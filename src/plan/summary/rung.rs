@@ -3,7 +3,7 @@
 use crate::knowledge::{MixedRollback, Rung as KnownRung, WayBack};
 use crate::plan::Input;
 use crate::plan::checks::findings::whom;
-use crate::plan::checks::hosts;
+use crate::plan::checks::{hosts, requirements};
 use crate::plan::model::{NoReturn, Note, Rung, Step};
 use crate::plan::path::target::{Direction, Way};
 use crate::plan::rules::PlanRule;
@@ -25,6 +25,7 @@ pub fn of(input: &Input<'_>, survey: &Survey<'_>, way: &Way, steps: Vec<Step>) -
                 text: advisory.fact.what.clone(),
                 source: advisory.fact.sources.first().map(ToString::to_string),
             })
+            .chain(requirements::general_changes(rung, way, survey))
             .collect()
     });
     if known.is_none() && !way.left.is_empty() && input.cluster.rollout.hold_before.is_some() {

@@ -11,7 +11,7 @@ use crate::plan::{Creation, Held, Input, plan};
 use crate::runtime::Templates;
 use crate::spec::model::*;
 use crate::units::{Bytes, ClusterId, MemberId, Minor, RaftIndex, RaftTerm, Revision, Sha256, Version};
-use crate::view::{Style, json_line, plan_json, plan_text, refusals_json, refusals_text};
+use crate::view::{Style, json_line, plan_json, refusals_json, refusals_text, verbose_plan_text};
 
 /// A declared cluster, what was seen of it, and the releases that are at hand.
 #[derive(Debug, Clone)]
@@ -433,10 +433,15 @@ impl Situation {
     }
 }
 
-/// A plan as a person reads it. As a program reads it, it is as its schema says.
+/// Joins wrapped lines, so that an assertion does not depend on where they break.
+pub fn unwrapped(text: &str) -> String {
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+/// The plan as `-verbose` shows it. Also checks its JSON against the schema.
 pub fn told(plan: &Plan) -> String {
     let _ = json_line(&plan_json(plan));
-    plan_text(plan, Style::plain(100))
+    verbose_plan_text(plan, Style::plain(100))
 }
 
 /// What comes of it.
@@ -471,7 +476,7 @@ impl Situation {
     #[track_caller]
     pub fn refused_by(&self, rules: &[&str]) -> String {
         let refusals = match self.plan() {
-            Ok(plan) => panic!("{}", plan_text(&plan, Style::plain(100))),
+            Ok(plan) => panic!("{}", verbose_plan_text(&plan, Style::plain(100))),
             Err(refusals) => refusals,
         };
         let text = refusals_text("prod", &refusals, Style::plain(100));

@@ -175,7 +175,7 @@ fn until_the_minor_that_is_there_already_nothing_is_done() {
     assert_eq!(plan.kind, Kind::NothingToDo);
     assert_eq!(
         crate::view::last_line(&plan),
-        "No changes up to 3.1. Cluster prod: 3 members at 3.1.20; 3.4.45 is declared."
+        "No changes up to 3.1. Cluster prod: 3 members at 3.1.20; the spec declares 3.4.45."
     );
     // Half way to another patch of it, it is not done.
     let mut mixed = from_3_1_to_3_4().runs("m3", "3.1.19").plan().unwrap();

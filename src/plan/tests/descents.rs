@@ -59,7 +59,7 @@ fn two_minors_down() {
     assert_eq!(plan.later[0].rung.from, Some(Minor::new(3, 6)));
     assert_eq!(
         crate::view::last_line(&plan).split(". ").next(),
-        Some("Plan: 3 members to downgrade; then 1 rung more, down to 3.5.33")
+        Some("Plan: 3 members to downgrade; then 1 more rung, down to 3.5.33")
     );
     let mut first = plan.clone();
     assert!(first.stop_at(Minor::new(3, 6)) && first.later.is_empty());
@@ -67,7 +67,7 @@ fn two_minors_down() {
     assert!(nothing.stop_at(Minor::new(3, 7)) && nothing.is_empty());
     assert_eq!(
         crate::view::last_line(&nothing),
-        "No changes down to 3.7. Cluster prod: 3 members at 3.7.1; 3.5.33 is declared."
+        "No changes down to 3.7. Cluster prod: 3 members at 3.7.1; the spec declares 3.5.33."
     );
 }
 
@@ -180,7 +180,7 @@ fn where_the_cluster_version_is_about_to_move_the_way_up_is_finished_first() {
     assert!(course(&plan).is_empty());
     assert_eq!(plan.later[0].rung.from, Some(Minor::new(3, 7)));
     let last_line = crate::view::last_line(&plan);
-    assert!(last_line.starts_with("Plan: no member is changed; then 1 rung more, down to 3.6.14"), "{last_line}");
+    assert!(last_line.starts_with("Plan: no member changes; then 1 more rung, down to 3.6.14"), "{last_line}");
     let waits = moving.down("m2").every_etcd(|etcd| etcd.leader = Some(member_id(1)));
     assert_eq!(course(&waits.plan().unwrap()), ["start m2"]);
     let further = down().cluster_at("3.6").to("3.5.33").by(&["3.6.14", "3.7.1"]);
@@ -307,5 +307,5 @@ fn two_minors_down_with_an_option_that_is_declared_as_the_lower_one_calls_it() {
 #[test]
 fn it_can_be_held_before_the_last_member() {
     let held = down().declared(|cluster| cluster.rollout.hold_before = Some(HoldPoint::NoReturn)).planned();
-    assert!(held.contains("the run stops here (hold_before = \"no-return\")"), "{held}");
+    assert!(held.contains("the run pauses here (hold_before = \"no-return\")"), "{held}");
 }

@@ -16,6 +16,7 @@ mod large;
 mod membership;
 mod obsolete;
 mod options;
+mod output;
 mod packages;
 mod properties;
 mod random;

@@ -59,14 +59,14 @@ fn held_before(situation: &Situation, member: &str) -> Held {
 fn a_run_that_was_held_there_goes_on() {
     let mut left = nearly_done();
     left.held = Some(held_before(&left, "m2"));
-    assert!(left.planned().contains("run 20260102T150405Z-00000001 was held here"), "{}", left.planned());
+    assert!(left.planned().contains("run 20260102T150405Z-00000001 paused here"), "{}", left.planned());
     assert!(matches!(hold_of(&left), Some(GoesOn::WasHeld { .. })));
 }
 
 #[test]
 fn a_run_that_was_never_held_stops_before_the_last_member_also_when_it_begins_with_it() {
     let left = nearly_done();
-    assert!(left.planned().contains("the run stops here"));
+    assert!(left.planned().contains("the run pauses here"));
     assert_eq!(hold_of(&left), None);
 }
 

@@ -112,7 +112,7 @@ fn declared_options_are_set_and_members_restarted_one_by_one() {
     assert!(step_of(&up, "m1").settings.as_ref().unwrap().args.contains(&"--snapshot-count=5000".to_owned()));
     // In a script they are out of reach.
     let refused = there.facts("m2", |facts| facts.files.clear()).refused("settings-as-declared");
-    assert!(refused.contains("hand: "), "{refused}");
+    assert!(unwrapped(&refused).contains("hand: "), "{refused}");
 }
 
 #[test]

@@ -130,7 +130,7 @@ fn v2_data_settles_as_well_where_no_raft_snapshot_was_taken_yet() {
             facts.data_dir.log_size = Some(log);
         })
     };
-    let told = |log| with(log).planned().split_whitespace().collect::<Vec<_>>().join(" ");
+    let told = |log| unwrapped(&with(log).planned());
     assert!(told(Bytes::mebi(60)).contains("2 min for v2 data of 60 MB to settle"));
     assert!(!told(Bytes::mebi(49)).contains("to settle"));
 }
@@ -141,7 +141,7 @@ fn what_the_v2_keys_take_counts_where_it_is_more() {
     let large = healthy("3.1.20").to("3.2.32").every_etcd(|etcd| {
         (etcd.v2_keys, etcd.v2_size) = (Some(60), Some(Bytes::mebi(60)));
     });
-    assert!(large.planned().contains("2 min for v2 data of 60 MB to settle"));
+    assert!(unwrapped(&large.planned()).contains("2 min for v2 data of 60 MB to settle"));
 }
 
 #[test]

@@ -1,92 +1,202 @@
-//! A cluster as it is right now.
+//! The current state of a cluster.
 
+use console::measure_text_width;
 use serde_json::Value;
 
 use crate::drift::Check;
 use crate::drift::status::{MemberStatus, Role, Status};
 use crate::plan::NO_SPACE;
 use crate::units::Bytes;
+use crate::units::escape::escape;
 use crate::units::whole_second;
 use crate::view::health::drift::write_finding;
 use crate::view::output::Output;
 use crate::view::terminal::page::{Page, Style, Tone, cell};
 use crate::view::terminal::words::{count, grouped};
 
-const NAME: usize = 2;
-const LABEL: usize = 9;
+const LABEL: usize = 10;
 
 #[must_use]
 pub fn status_json(status: &Status) -> Value {
     Output::Status { well: status.is_well(), status }.to_value()
 }
 
+/// Renders a table with a row for each member, followed by any problems.
 #[must_use]
 pub fn status_text(status: &Status, style: Style) -> String {
+    render(status, false, style)
+}
+
+/// Like [`status_text`], with each member's host, raft state, disk and process.
+pub(crate) fn verbose_status_text(status: &Status, style: Style) -> String {
+    render(status, true, style)
+}
+
+fn render(status: &Status, verbose: bool, style: Style) -> String {
     let mut page = Page::new(style);
-    let (tone, how) = headline(status);
-    page.text(0, tone, &format!("Cluster {}: {how}", status.cluster));
-    let row = |page: &mut Page, label: &str, text: &str| {
-        page.row(2, &[cell(Tone::Faint, label, LABEL)], Tone::Plain, text);
-    };
-    row(&mut page, "quorum", &quorum(status));
-    row(&mut page, "version", &versions(status));
-    if let Some(revision) = status.revision {
-        row(&mut page, "revision", &grouped(revision.0));
+    let (tone, state) = headline(status);
+    page.text(0, tone, &format!("Cluster {} {state}", status.cluster));
+    page.blank();
+    write_table(&mut page, status);
+    page.blank();
+    write_row(&mut page, "quorum", &quorum(status));
+    write_row(&mut page, "version", &versions(status));
+    write_row(&mut page, "revision", &status.revision.map(|revision| grouped(revision.0)).unwrap_or_default());
+    if verbose {
+        write_row(&mut page, "checked", &whole_second(&status.looked_at));
     }
-    row(&mut page, "looked at", &whole_second(&status.looked_at));
-    let columns = status.members.iter().map(|member| member.name.as_str().len()).max().unwrap_or_default() + NAME;
     for member in &status.members {
-        page.blank();
-        write_member(&mut page, status, member, columns);
+        if verbose {
+            write_member(&mut page, member);
+        } else if let Some(reason) = &member.unwell {
+            page.row(2, &[cell(Tone::Bad, member.name.as_str(), LABEL)], Tone::Plain, reason);
+        }
     }
     if !status.wrong.is_empty() {
         page.blank();
-        page.text(0, Tone::Bad, "What is not well");
-        for (place, finding) in status.wrong.iter().enumerate() {
+        page.text(0, Tone::Bad, "Problems");
+        for (index, finding) in status.wrong.iter().enumerate() {
             page.blank();
-            write_finding(&mut page, place + 1, finding);
+            write_finding(&mut page, index + 1, finding);
         }
     }
     page.finish()
 }
 
-fn headline(status: &Status) -> (Tone, String) {
-    if status.is_well() {
-        let leads = status.leader.as_ref().map(|leader| format!(", {leader} leads")).unwrap_or_default();
-        return (Tone::Good, format!("well. {} serve{leads}.", count(status.members.len(), "member", "members")));
+fn write_row(page: &mut Page, label: &str, text: &str) {
+    if !text.is_empty() {
+        page.row(2, &[cell(Tone::Faint, label, LABEL)], Tone::Plain, text);
     }
-    let wrong = count(status.wrong.len(), "thing is", "things are");
+}
+
+fn headline(status: &Status) -> (Tone, String) {
+    let up = status.members.iter().filter(|member| is_up(member)).count();
+    let leader = status.leader.as_ref().map(|leader| format!(", leader {leader}")).unwrap_or_default();
+    let members = format!("{up} of {} up{leader}", count(status.members.len(), "member", "members"));
+    if status.is_well() {
+        return (Tone::Good, format!("is healthy: {members}."));
+    }
     if status.wrong.iter().any(|finding| finding.check == Check::ClusterCreated) {
-        return (Tone::Bad, "no member has any data: it is not created, or all of it is gone.".to_owned());
+        return (Tone::Bad, "has no data on any member: it was never created, or all its data is lost.".to_owned());
     }
     let own = status.members.iter().filter(|member| member.role != Role::Stranger);
     let is_full = own.flat_map(|member| &member.alarms).any(|alarm| alarm == NO_SPACE);
-    match status.quorum.and_then(|quorum| quorum.held) {
-        Some(true) if is_full => (Tone::Bad, format!("it takes no writes: its space is used up. {wrong} not well.")),
-        Some(true) => (Tone::Warn, format!("it serves, and {wrong} not well.")),
-        Some(false) => (Tone::Bad, format!("no quorum: it takes no writes. {wrong} not well.")),
-        None => (Tone::Bad, format!("it cannot be told whether it has a quorum. {wrong} not well.")),
+    let (tone, state) = match status.quorum.and_then(|quorum| quorum.held) {
+        Some(true) if is_full => (Tone::Bad, "is out of space and rejects writes"),
+        Some(true) => (Tone::Warn, "is degraded"),
+        Some(false) => (Tone::Bad, "has no quorum and rejects writes"),
+        None => (Tone::Bad, "may have lost quorum"),
+    };
+    (tone, format!("{state}: {members}, {}.", count(status.wrong.len(), "problem", "problems")))
+}
+
+fn is_up(member: &MemberStatus) -> bool {
+    matches!(member.role, Role::Leader | Role::Follower | Role::Learner)
+}
+
+struct Column {
+    title: &'static str,
+    /// On a narrow terminal, the column with the highest number is dropped first. Columns with 0 always stay.
+    drop_order: u8,
+    cells: Vec<(Tone, String)>,
+}
+
+impl Column {
+    fn width(&self) -> usize {
+        self.cells.iter().map(|(_, text)| measure_text_width(&escape(text))).fold(self.title.len(), usize::max)
     }
+}
+
+fn columns(status: &Status) -> Vec<Column> {
+    let column = |title, drop_order, value: &dyn Fn(&MemberStatus) -> (Tone, String)| Column {
+        title,
+        drop_order,
+        cells: status.members.iter().map(value).collect(),
+    };
+    let plain = |text: Option<String>| (Tone::Plain, text.unwrap_or_else(|| "-".to_owned()));
+    vec![
+        column("MEMBER", 0, &|member| (Tone::Name, member.name.to_string())),
+        column("ENDPOINT", 3, &|member| plain(Some(member.client_urls.first().unwrap_or(&member.address).clone()))),
+        column("ID", 6, &|member| plain(member.member_id.map(|id| id.to_string()))),
+        column("VERSION", 1, &|member| plain(member.version.as_ref().map(ToString::to_string))),
+        column("DB SIZE", 2, &|member| plain(member.db_size.map(|size| size.to_string()))),
+        column("ROLE", 0, &|member| plain(role(member).map(str::to_owned))),
+        column("TERM", 5, &|member| plain(member.raft_term.map(|term| grouped(term.0)))),
+        column("RAFT INDEX", 4, &|member| plain(member.raft_index.map(|index| grouped(index.0)))),
+        column("HEALTH", 0, &|member| health(status, member)),
+    ]
+}
+
+fn write_table(page: &mut Page, status: &Status) {
+    let mut columns = columns(status);
+    while columns.iter().map(|column| column.width() + 3).sum::<usize>() + 1 > page.width() {
+        let Some(last) = columns.iter().map(|column| column.drop_order).max().filter(|order| *order > 0) else { break };
+        columns.retain(|column| column.drop_order != last);
+    }
+    let border = columns.iter().map(|column| "-".repeat(column.width() + 2)).collect::<Vec<_>>().join("+");
+    let write_border = |page: &mut Page| page.verbatim(0, Tone::Faint, &format!("+{border}+"));
+    let write_cells = |page: &mut Page, row: Option<usize>| {
+        let mut cells = Vec::new();
+        for column in &columns {
+            let value = row.and_then(|row| column.cells.get(row));
+            let (tone, text) = value.map_or((Tone::Strong, column.title), |(tone, text)| (*tone, text.as_str()));
+            cells.extend([cell(Tone::Faint, "|", 2), cell(tone, text, column.width() + 1)]);
+        }
+        cells.push(cell(Tone::Faint, "|", 1));
+        page.line(0, &cells);
+    };
+    write_border(page);
+    write_cells(page, None);
+    write_border(page);
+    (0..status.members.len()).for_each(|row| write_cells(page, Some(row)));
+    write_border(page);
+}
+
+fn role(member: &MemberStatus) -> Option<&'static str> {
+    match member.role {
+        Role::Leader => Some("leader"),
+        Role::Follower => Some("follower"),
+        Role::Learner => Some("learner"),
+        Role::Stranger | Role::Silent | Role::Unasked | Role::Down | Role::NotFound | Role::Unseen => None,
+    }
+}
+
+fn health(status: &Status, member: &MemberStatus) -> (Tone, String) {
+    let state = match member.role {
+        Role::Stranger => "in another cluster",
+        Role::Silent => "not responding",
+        Role::Unasked => "access denied",
+        Role::Down => "down",
+        Role::NotFound => "not found",
+        Role::Unseen => "host unreachable",
+        // The members belong to different clusters, and it is not known which is the declared one.
+        Role::Leader | Role::Follower | Role::Learner if status.quorum.is_none() => "cluster unclear",
+        Role::Leader | Role::Follower | Role::Learner if member.unwell.is_some() => "unhealthy",
+        Role::Leader | Role::Follower | Role::Learner => "healthy",
+    };
+    let is_healthy = is_up(member) && member.unwell.is_none() && member.alarms.is_empty();
+    let parts: Vec<&str> = std::iter::once(state).chain(member.alarms.iter().map(String::as_str)).collect();
+    (if is_healthy { Tone::Good } else { Tone::Bad }, parts.join(", "))
 }
 
 fn quorum(status: &Status) -> String {
     let Some(quorum) = status.quorum else {
-        return "cannot be told: members serve different clusters".to_owned();
+        return "unknown: the members belong to different clusters".to_owned();
     };
-    let head =
-        format!("{} of {} serve, {} needed", quorum.serving, count(quorum.voters, "voter", "voters"), quorum.needed);
+    let votes =
+        format!("{} of {} up, {} needed", quorum.serving, count(quorum.voters, "voter", "voters"), quorum.needed);
     if quorum.out_of_sight > 0 {
-        let by_itself = match quorum.held {
-            Some(true) => "there is a quorum, by what these say",
+        let verdict = match quorum.held {
+            Some(true) => "the others report a quorum",
             Some(false) => "no quorum",
-            None => "whether there is a quorum cannot be told",
+            None => "quorum is unknown",
         };
-        return format!("{head}, as far as is seen: {} could not be asked; {by_itself}", quorum.out_of_sight);
+        return format!("{votes}; {} could not be checked; {verdict}", quorum.out_of_sight);
     }
     match quorum.may_fail.filter(|_| quorum.held == Some(true)) {
-        None => format!("{head}: no quorum"),
-        Some(0) => format!("{head}: none may fail"),
-        Some(number) => format!("{head}: {number} may fail"),
+        None => format!("{votes}: no quorum"),
+        Some(0) => format!("{votes}: tolerates no further failure"),
+        Some(number) => format!("{votes}: tolerates {}", count(number, "failure", "failures")),
     }
 }
 
@@ -94,72 +204,27 @@ fn versions(status: &Status) -> String {
     let mut parts = vec![format!("{} declared", status.declared)];
     parts.push(match &status.cluster_version {
         Some(version) => format!("cluster version {version}"),
-        None => "cluster version not known".to_owned(),
+        None => "cluster version unknown".to_owned(),
     });
     parts.extend(status.storage_version.as_ref().map(|version| format!("storage version {version}")));
-    parts.extend(status.cluster_id.map(|id| format!("cluster id {id}")));
+    parts.extend(status.cluster_id.map(|id| format!("cluster ID {id}")));
     parts.join(" · ")
 }
 
-fn role(member: &MemberStatus) -> (Tone, &'static str) {
-    match member.role {
-        Role::Leader => (Tone::Good, "leader"),
-        Role::Follower => (Tone::Good, "follower"),
-        Role::Learner => (Tone::Warn, "learner"),
-        Role::Stranger => (Tone::Bad, "STRANGER"),
-        Role::Silent => (Tone::Bad, "SILENT"),
-        Role::Unasked => (Tone::Bad, "NOT ASKED"),
-        Role::Down => (Tone::Bad, "DOWN"),
-        Role::NotFound => (Tone::Bad, "NOT FOUND"),
-        Role::Unseen => (Tone::Bad, "NOT SEEN"),
-    }
-}
-
-fn write_member(page: &mut Page, status: &Status, member: &MemberStatus, columns: usize) {
-    let (tone, word) = role(member);
-    let mut parts = Vec::new();
-    parts.extend(member.version.as_ref().map(|version| format!("etcd {version}")));
-    let serves = matches!(member.role, Role::Leader | Role::Follower | Role::Learner);
-    parts.push(
-        match member.role {
-            Role::Unseen | Role::Unasked => "not known whether it serves",
-            Role::Silent | Role::Down | Role::NotFound => "does not serve",
-            Role::Stranger => "serves another cluster",
-            // Each that serves is unwell then, and it may be well for all that is known.
-            Role::Leader | Role::Follower | Role::Learner if status.quorum.is_none() => {
-                "serves one of several clusters"
-            }
-            Role::Leader | Role::Follower | Role::Learner if member.unwell.is_some() => "UNHEALTHY",
-            Role::Leader | Role::Follower | Role::Learner => "healthy",
-        }
-        .to_owned(),
-    );
-    parts.extend(member.alarms.iter().map(|alarm| format!("alarm {alarm}")));
-    let is_well = serves && member.unwell.is_none() && member.alarms.is_empty();
-    page.row(
-        0,
-        &[cell(Tone::Name, member.name.as_str(), columns), cell(tone, word, LABEL + 2)],
-        if is_well { Tone::Plain } else { Tone::Bad },
-        &parts.join(" · "),
-    );
-    let mut row = |label: &str, text: String| {
-        if !text.is_empty() {
-            page.row(columns, &[cell(Tone::Faint, label, LABEL + 2)], Tone::Plain, &text);
-        }
+fn write_member(page: &mut Page, member: &MemberStatus) {
+    let host = match member.host.as_str() {
+        host if host == member.address => host.to_owned(),
+        "local" => format!("{}, on this machine", member.address),
+        host => format!("{}, at {host}", member.address),
     };
-    row("why", member.unwell.clone().unwrap_or_default());
-    row(
-        "host",
-        match member.host.as_str() {
-            host if host == member.address => host.to_owned(),
-            "local" => format!("{}, on this machine", member.address),
-            host => format!("{}, at {host}", member.address),
-        },
-    );
-    row("clients", member.client_urls.join(", "));
-    row("raft", raft(member));
-    row("data", data(member));
-    row("runs", runs(member));
+    page.blank();
+    page.text(0, Tone::Name, member.name.as_str());
+    write_row(page, "problem", member.unwell.as_deref().unwrap_or_default());
+    write_row(page, "host", &host);
+    write_row(page, "clients", &member.client_urls.join(", "));
+    write_row(page, "raft", &raft(member));
+    write_row(page, "data", &data(member));
+    write_row(page, "process", &process(member));
 }
 
 fn raft(member: &MemberStatus) -> String {
@@ -173,7 +238,7 @@ fn raft(member: &MemberStatus) -> String {
         parts.extend(member.behind_leader.map(|entries| format!("{} behind the leader", grouped(entries))));
     }
     parts.extend(member.raft_term.map(|term| format!("term {}", grouped(term.0))));
-    parts.extend(member.member_id.map(|id| format!("id {id}")));
+    parts.extend(member.member_id.map(|id| format!("ID {id}")));
     parts.join(" · ")
 }
 
@@ -200,12 +265,14 @@ fn percent(size: Bytes, of: Bytes) -> u128 {
     u128::from(size.0) * 100 / u128::from(of.0.max(1))
 }
 
-fn runs(member: &MemberStatus) -> String {
+fn process(member: &MemberStatus) -> String {
     let mut parts = Vec::new();
+    parts.extend(member.version.as_ref().map(|version| format!("etcd {version}")));
     parts.extend(member.runs_by.clone());
     parts.extend(member.pid.map(|pid| format!("pid {pid}")));
     if let Some(binary) = &member.binary {
-        let version = member.binary_version.as_ref().map_or_else(|| "of no version".to_owned(), ToString::to_string);
+        let version =
+            member.binary_version.as_ref().map_or_else(|| "(unknown version)".to_owned(), ToString::to_string);
         parts.push(format!("{binary} {version}"));
     }
     parts.join(" · ")

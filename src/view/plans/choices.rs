@@ -1,4 +1,4 @@
-//! The ways back once the cluster version has moved, each with what it costs; and that there is nothing to go back to.
+//! The rollback options after a completed upgrade, and what each one costs.
 
 use serde_json::Value;
 
@@ -10,8 +10,7 @@ use crate::view::terminal::words::grouped;
 
 const LABEL: usize = 8;
 
-/// What is possible. The choice is made by the command that is named: `again` makes it of its own words, with what this one was
-/// given.
+/// Renders the options with a command for each. `again` adds the flags that the current command was given.
 #[must_use]
 pub fn choices_text(choices: &Choices, again: &dyn Fn(&[&str]) -> Again, style: Style) -> String {
     let mut page = Page::new(style);
@@ -19,20 +18,20 @@ pub fn choices_text(choices: &Choices, again: &dyn Fn(&[&str]) -> Again, style: 
     page.text(
         0,
         Tone::Strong,
-        &format!("Cluster {cluster}: {from}, and the cluster version is {cluster_version}: completed"),
+        &format!("Cluster {cluster}: the upgrade to {from} is complete (cluster version {cluster_version})"),
     );
     page.row(
         2,
         &[cell(Tone::Faint, "swap", LABEL)],
         Tone::Plain,
-        &format!("not possible any more: {}", choices.no_swap),
+        &format!("the old binaries can no longer be used: {}", choices.no_swap),
     );
     page.row(2, &[cell(Tone::Faint, "source", LABEL)], Tone::Faint, &choices.source);
     let choice = match choices.declare {
-        Some(_) => "The last one loses nothing, the others lose writes, so you choose:",
-        None => "Each loses writes, so you choose:",
+        Some(_) => "Only the last one keeps all writes.",
+        None => "Each of them loses writes.",
     };
-    page.text(2, Tone::Plain, &format!("These ways lead back to {to}. {choice}"));
+    page.text(2, Tone::Plain, &format!("Choose how to roll back to {to}. {choice}"));
     page.blank();
     write_points(&mut page, choices, again);
     page.blank();
@@ -48,15 +47,15 @@ fn write_downgrade(page: &mut Page, choices: &Choices, again: &dyn Fn(&[&str]) -
     page.blank();
     match &choices.declare {
         Some(version) => {
-            head(page, "3", Tone::Good, "etcd's own way down, one member after the other");
+            head(page, "3", Tone::Good, "downgrade with etcd's downgrade API");
             row(page, "loses", "nothing");
             row(page, "stops", "one member at a time");
             row(page, "how", how);
             let command = again(&["apply"]).declaring(&choices.from, version);
-            row(page, "do", &format!("declare version = \"{version}\" in the spec, then: {}", command.in_words()));
+            row(page, "run", &format!("declare version = \"{version}\" in the spec, then: {}", command.in_words()));
         }
         None => {
-            head(page, "3", Tone::Faint, "etcd's own way down: not taken by this version of quorate");
+            head(page, "3", Tone::Faint, "downgrade: not supported by this version of quorate");
             row(page, "how", how);
             row(page, "loses", "nothing");
         }
@@ -75,18 +74,18 @@ fn write_points(page: &mut Page, choices: &Choices, again: &dyn Fn(&[&str]) -> A
     let command = again(&["rollback", "-points", &format!("-to={}", choices.to)]);
     match &choices.points {
         Ok(set) => {
-            head(page, "1", Tone::Good, "the rollback points of all members, put back together");
+            head(page, "1", Tone::Good, "restore the rollback points of all members together");
             row(page, "loses", &lost(set));
-            row(page, "stops", "all members at once, for some seconds");
-            row(page, "keeps", "the data of now, moved aside on each host");
+            row(page, "stops", "all members at once, for a few seconds");
+            row(page, "keeps", "the current data, moved aside on each host");
             for (name, point) in &set.members {
                 let index = point.raft_index.map_or_else(String::new, |at| format!(", raft index {}", grouped(at.0)));
                 row(page, name.as_str(), &format!("{} (taken {}{index})", point.path, point.taken_at));
             }
-            row(page, "do", &command.in_words());
+            row(page, "run", &command.in_words());
         }
         Err(why) => {
-            head(page, "1", Tone::Faint, "the rollback points of all members: not possible");
+            head(page, "1", Tone::Faint, "restore the rollback points: not possible");
             for reason in why {
                 row(page, "missing", reason);
             }
@@ -97,7 +96,7 @@ fn write_points(page: &mut Page, choices: &Choices, again: &dyn Fn(&[&str]) -> A
 fn lost(set: &PointSet) -> String {
     let since = format!("every write since {}", set.taken_last());
     match set.lost {
-        Some(entries) => format!("{since}: up to {} entries of the raft log, by now", grouped(entries)),
+        Some(entries) => format!("{since}: up to {} raft entries so far", grouped(entries)),
         None => since,
     }
 }
@@ -105,24 +104,28 @@ fn lost(set: &PointSet) -> String {
 fn write_restore(page: &mut Page, choices: &Choices, again: &dyn Fn(&[&str]) -> Again) {
     match &choices.restore {
         Some(backup) => {
-            let before = format!("a restore of the last backup from before all members ran {}", choices.from);
+            let before = format!("restore the last backup taken before all members ran {}", choices.from);
             head(page, "2", Tone::Good, &before);
             let revision = backup.revision.map(|at| format!(", revision {}", grouped(at.0))).unwrap_or_default();
             row(page, "loses", &format!("every write since {}{revision}", backup.taken_at));
-            row(page, "stops", "all members at once, for some seconds; the cluster gets a new id");
-            row(page, "keeps", "the data of now, moved aside on each host");
+            row(page, "stops", "all members at once, for a few seconds; the cluster gets a new ID");
+            row(page, "keeps", "the current data, moved aside on each host");
             row(page, "backup", &backup.dir);
-            // A restore leads to the version that is declared.
+            // A restore uses the declared version.
             let command = again(&["restore", &backup.id]).declaring(&choices.from, &choices.to);
-            row(page, "do", &format!("declare version = \"{}\" in the spec, then: {}", choices.to, command.in_words()));
+            row(
+                page,
+                "run",
+                &format!("declare version = \"{}\" in the spec, then: {}", choices.to, command.in_words()),
+            );
         }
         None => {
-            head(page, "2", Tone::Faint, "a restore of a backup: this state knows of none from before that upgrade");
+            head(page, "2", Tone::Faint, "restore a backup: the state has no backup from before the upgrade");
         }
     }
 }
 
-/// The same for programs.
+/// The options as JSON.
 #[must_use]
 pub fn choices_json(choices: &Choices) -> Value {
     let (points, missing) = match &choices.points {
@@ -149,7 +152,7 @@ pub fn choices_json(choices: &Choices) -> Value {
     .to_value()
 }
 
-/// There is nothing to go back to.
+/// Reports that there is nothing to roll back.
 #[must_use]
 pub fn nothing_text(cluster: &str, why: &str, style: Style) -> String {
     let mut page = Page::new(style);

@@ -1,8 +1,6 @@
-//! A plan as a graph: rungs as frames, steps as boxes in their order, the point of no return where it stands, and a dashed
-//! arrow from each step that changes something to where its undo leads.
+//! A plan as a graph. Rungs are frames, steps are boxes, and a dashed arrow shows where undoing a step leads.
 //!
-//! First the graph as data, then one of two languages. Texts become labels and nothing else: see `mermaid_label` and
-//! `dot_label`.
+//! The graph is built as data and then written as Mermaid or DOT. `mermaid_label` and `dot_label` escape all text.
 
 use crate::plan::model::{Gate, NoReturn, Plan, Rung, Step, Undo};
 use crate::units::escape::escape;
@@ -14,7 +12,7 @@ use crate::view::plans::plan::{
 use crate::view::plans::step::{headline, subject};
 use crate::view::terminal::words::count;
 
-/// Characters of a line of a label; longer ones are broken, at a space where there is one.
+/// Labels are wrapped at this width.
 const LABEL_COLUMNS: usize = 60;
 
 /// The language of the graph.
@@ -25,31 +23,31 @@ pub enum GraphKind {
     Dot,
 }
 
-/// Most characters that Mermaid draws where nobody tells it otherwise (`maxTextSize`), as on GitHub.
-const MOST_MERMAID_CHARACTERS: usize = 50_000;
+/// Mermaid's default `maxTextSize`, which GitHub uses.
+const MAX_MERMAID_CHARACTERS: usize = 50_000;
 
-/// How much stands in the boxes and beside the arrows.
+/// How much text the boxes and arrows carry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Detail {
-    /// What is done, and where its undo leads.
+    /// Only the steps and their undo arrows.
     Steps,
-    /// All but gates.
+    /// Everything except gates.
     WithoutGates,
     All,
 }
 
-/// The whole plan. Where it is too long for Mermaid, boxes hold less.
+/// Renders a plan as a graph. Labels are shortened if it exceeds Mermaid's size limit.
 #[must_use]
 pub fn plan_graph(plan: &Plan, kind: GraphKind) -> String {
     match kind {
         GraphKind::Mermaid => {
             let drawn = [Detail::All, Detail::WithoutGates, Detail::Steps]
                 .into_iter()
-                .map(|detail| Graph::of(plan, detail).mermaid());
-            let fits = |text: &str| text.chars().count() <= MOST_MERMAID_CHARACTERS;
+                .map(|detail| Graph::new(plan, detail).mermaid());
+            let fits = |text: &str| text.chars().count() <= MAX_MERMAID_CHARACTERS;
             drawn.reduce(|kept, next| if fits(&kept) { kept } else { next }).unwrap_or_default()
         }
-        GraphKind::Dot => Graph::of(plan, Detail::All).dot(),
+        GraphKind::Dot => Graph::new(plan, Detail::All).dot(),
     }
 }
 
@@ -75,13 +73,13 @@ struct Node {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Shape {
-    /// Where it begins and where it ends.
+    /// The start or the end.
     Round,
     Step,
     NoReturn,
 }
 
-/// An undo.
+/// An undo arrow.
 struct Edge {
     from: String,
     to: String,
@@ -89,7 +87,7 @@ struct Edge {
 }
 
 impl Graph {
-    fn of(plan: &Plan, detail: Detail) -> Self {
+    fn new(plan: &Plan, detail: Detail) -> Self {
         let node = |id: &str, line: String| Node { id: id.to_owned(), shape: Shape::Round, lines: vec![line] };
         let from = plan.summary.from.as_ref().map_or_else(|| "nothing yet".to_owned(), ToString::to_string);
         let members = count(plan.summary.members, "member", "members");
@@ -104,8 +102,8 @@ impl Graph {
         for rung in &plan.rungs {
             graph.add(plan, rung, rung_title(rung));
         }
-        for (place, later) in plan.later.iter().enumerate() {
-            let title = format!("{}: {FORESEEN}", later_title(plan, place, later));
+        for (index, later) in plan.later.iter().enumerate() {
+            let title = format!("{}: {FORESEEN}", later_title(plan, index, later));
             graph.add(&alone(plan, later), &later.rung, title);
         }
         graph
@@ -122,7 +120,7 @@ impl Graph {
         let mut nodes = Vec::new();
         for step in &rung.steps {
             if let Some(no_return) = rung.no_return.as_ref().filter(|_| line_before == Some(step.id)) {
-                nodes.push(line(frame, rung, no_return, self.detail));
+                nodes.push(no_return_node(frame, rung, no_return, self.detail));
             }
             let id = format!("r{frame}s{}", step.id.0);
             if step.undo != Undo::NothingToUndo {
@@ -134,7 +132,7 @@ impl Graph {
             undone_to = id;
         }
         if let Some(no_return) = rung.no_return.as_ref().filter(|_| line_before.is_none()) {
-            nodes.push(line(frame, rung, no_return, self.detail));
+            nodes.push(no_return_node(frame, rung, no_return, self.detail));
         }
         self.frames.push(Frame { title, nodes });
     }
@@ -145,7 +143,7 @@ impl Graph {
     }
 
     fn mermaid(&self) -> String {
-        // A text in JSON is one in YAML.
+        // A JSON string is valid YAML.
         let title = serde_json::Value::from(escape(&self.title));
         let mut out = format!("---\ntitle: {title}\n---\nflowchart TB\n");
         let node = |node: &Node| {
@@ -190,7 +188,7 @@ impl Graph {
             dot_label(&self.title)
         );
         let node = |node: &Node| {
-            // What is centred stays within a hexagon.
+            // Centered text stays inside the hexagon.
             let (shape, line_break) = match node.shape {
                 Shape::Round => ("shape=box, style=rounded", "\\l"),
                 Shape::Step => ("shape=box", "\\l"),
@@ -235,7 +233,7 @@ fn lines(plan: &Plan, step: &Step, detail: Detail) -> Vec<String> {
     lines
 }
 
-fn line(frame: usize, rung: &Rung, no_return: &NoReturn, detail: Detail) -> Node {
+fn no_return_node(frame: usize, rung: &Rung, no_return: &NoReturn, detail: Detail) -> Node {
     let mut lines = vec![no_return_title(rung).to_owned(), what_completes(rung, no_return)];
     if detail > Detail::Steps {
         lines.extend(no_return_rows(no_return).map(|(label, text)| format!("{label}: {text}")));
@@ -243,16 +241,16 @@ fn line(frame: usize, rung: &Rung, no_return: &NoReturn, detail: Detail) -> Node
     Node { id: format!("r{frame}line"), shape: Shape::NoReturn, lines }
 }
 
-/// Lines broken to a width, each made harmless, with what breaks a line between.
+/// Wraps and escapes the lines, and joins them with `line_break`.
 fn joined(lines: &[String], label: fn(&str) -> String, line_break: &str) -> String {
-    let broken = lines.iter().flat_map(|line| broken(&escape(line)));
-    broken.map(|line| label(&line)).collect::<Vec<_>>().join(line_break)
+    let wrapped = lines.iter().flat_map(|line| wrapped(&escape(line)));
+    wrapped.map(|line| label(&line)).collect::<Vec<_>>().join(line_break)
 }
 
-fn broken(text: &str) -> Vec<String> {
+fn wrapped(text: &str) -> Vec<String> {
     let mut lines = vec![String::new()];
     for word in text.split(' ').filter(|word| !word.is_empty()) {
-        // There is always one.
+        // `lines` is never empty.
         let Some(line) = lines.last_mut() else { break };
         if !line.is_empty() && line.chars().count() + 1 + word.chars().count() > LABEL_COLUMNS {
             lines.push(word.to_owned());
@@ -266,7 +264,7 @@ fn broken(text: &str) -> Vec<String> {
     lines
 }
 
-/// For between quotes: whatever could mean something to Mermaid, to the Markdown in it or to HTML is written by its number.
+/// Escapes a quoted label. Characters that are special to Mermaid, Markdown or HTML become numeric entities.
 fn mermaid_label(text: &str) -> String {
     let mut out = String::new();
     for c in escape(text).chars() {
@@ -286,7 +284,7 @@ fn mermaid_label(text: &str) -> String {
     }
 }
 
-/// For between quotes. Graphviz reads escapes and HTML entities there.
+/// Escapes a quoted label, in which Graphviz interprets backslashes and HTML entities.
 fn dot_label(text: &str) -> String {
     escape(text).replace('&', "&amp;").replace('\\', "\\\\").replace('"', "\\\"")
 }

@@ -1,7 +1,6 @@
-//! A plan as GitHub Markdown, for a pull request: what people talk about before anybody applies it.
+//! A plan as GitHub Markdown, for review in a pull request.
 //!
-//! Texts of specs and hosts become text and nothing else: see [`text`]. Long parts are folded, so that the steps and what
-//! stands in the way are seen at once.
+//! Text from specs and hosts is escaped by [`text`]. Long sections are folded, so that steps and warnings stand out.
 
 use crate::plan::model::{Action, CheckOutcome, CreateAction, Kind, Note, Plan, Rung, Step};
 use crate::units::escape::{escape, escape_lines};
@@ -14,35 +13,35 @@ use crate::view::plans::restore::source_rows;
 use crate::view::plans::step::{headline, rows, settings_of};
 use crate::view::terminal::words::{grouped, sentence, span};
 
-/// More entries than this of one list are folded.
-const MOST_UNFOLDED: usize = 5;
+/// A longer list is folded.
+const MAX_UNFOLDED: usize = 5;
 
-/// Most characters of a text that GitHub takes in a pull request, an issue or a comment.
-const MOST_CHARACTERS: usize = 65_536;
+/// GitHub's limit for the body of a pull request, an issue or a comment.
+const MAX_CHARACTERS: usize = 65_536;
 
-/// How much is told. What is done now is told in full as long as there is room for it.
+/// How much is shown of later rungs. The first rung is always shown in full.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Detail {
-    /// Of later rungs the steps in their order.
+    /// Only the table of steps.
     Steps,
-    /// Of later rungs all but each step in full.
-    LaterInShort,
+    /// Everything except the details of each step.
+    WithoutStepDetails,
     All,
 }
 
-/// The whole plan, as far as GitHub has room for it; it says what is left out.
+/// Renders a plan. If it exceeds GitHub's size limit, later rungs are shortened and the text says so.
 #[must_use]
 pub fn plan_markdown(plan: &Plan) -> String {
-    let all = written(plan, Detail::All);
-    let shorter = [Detail::LaterInShort, Detail::Steps].into_iter().map(|detail| written(plan, detail));
+    let all = render(plan, Detail::All);
+    let shorter = [Detail::WithoutStepDetails, Detail::Steps].into_iter().map(|detail| render(plan, detail));
     std::iter::once(all).chain(shorter).reduce(|kept, next| if fits(&kept) { kept } else { next }).unwrap_or_default()
 }
 
 fn fits(text: &str) -> bool {
-    text.chars().count() <= MOST_CHARACTERS
+    text.chars().count() <= MAX_CHARACTERS
 }
 
-fn written(plan: &Plan, detail: Detail) -> String {
+fn render(plan: &Plan, detail: Detail) -> String {
     let mut page = Markdown::default();
     page.heading(2, &title(plan));
     page.paragraph(&text(&head_facts(plan).join(" · ")));
@@ -63,8 +62,8 @@ fn written(plan: &Plan, detail: Detail) -> String {
         }
         write_rung(&mut page, plan, rung, Detail::All);
     }
-    for (place, later) in plan.later.iter().enumerate() {
-        page.heading(3, &later_title(plan, place, later));
+    for (index, later) in plan.later.iter().enumerate() {
+        page.heading(3, &later_title(plan, index, later));
         page.paragraph(&text(FORESEEN));
         write_rung(&mut page, &alone(plan, later), &later.rung, detail);
     }
@@ -76,13 +75,16 @@ fn written(plan: &Plan, detail: Detail) -> String {
     page.rule();
     if detail < Detail::All {
         page.paragraph(&format!(
-            "Of later rungs only what has room here is told (GitHub takes {} characters): `quorate show FILE` tells all of it.",
-            grouped(MOST_CHARACTERS as u64)
+            "Later rungs are shortened to fit GitHub's limit of {} characters. Run `quorate show -verbose FILE` to \
+             see everything.",
+            grouped(MAX_CHARACTERS as u64)
         ));
     }
     let how = match plan.kind {
         Kind::NothingToDo => String::new(),
-        _ => " Do exactly this: `quorate apply FILE` with the file that `plan -out=FILE` saved.".to_owned(),
+        _ => {
+            " To apply exactly this plan, run `quorate apply FILE` on the file that `plan -out=FILE` saved.".to_owned()
+        }
     };
     let (made_by, digest) = (text(&plan.made_by), plan.digest().short());
     page.paragraph(&format!("Plan {digest}, made by quorate {made_by}.{how}"));
@@ -94,7 +96,7 @@ fn write_rung(page: &mut Markdown, plan: &Plan, rung: &Rung, detail: Detail) {
         return;
     }
     let line_before = rung.no_return.as_ref().and_then(|no_return| line_stands_before(rung, no_return));
-    page.row(&["#", "step", "on whom, what", "why", "takes"].map(str::to_owned));
+    page.row(&["#", "step", "action", "why", "takes"].map(str::to_owned));
     page.row(&["--:", "---", "---", "---", "--:"].map(str::to_owned));
     for step in &rung.steps {
         if line_before == Some(step.id) {
@@ -127,20 +129,20 @@ fn write_rung(page: &mut Markdown, plan: &Plan, rung: &Rung, detail: Detail) {
     for step in backups {
         page.heading(4, "Backup");
         let mut items = vec![text(&headline(plan, &step.action))];
-        let told = rows(plan, step).into_iter().filter(|row| ["verify", "tools"].contains(&row.label));
-        items.extend(told.map(|row| format!("**{}**: {}", text(row.label), text(&row.text))));
+        let shown = rows(plan, step).into_iter().filter(|row| ["verify", "tools"].contains(&row.label));
+        items.extend(shown.map(|row| format!("**{}**: {}", text(row.label), text(&row.text))));
         page.list(items);
     }
-    page.heading(4, "What clients notice");
+    page.heading(4, "Client impact");
     if rung.clients.is_empty() {
-        page.paragraph("nothing that is known of");
+        page.paragraph("none known");
     }
     page.list(rung.clients.iter().map(|client| text(client)));
     write_notes(page, "Advisories", &rung.advisories);
     if detail < Detail::All {
         return;
     }
-    page.fold("Each step in full: gates, what is done, what undoes it", |page| {
+    page.fold("Step details: gates, operations and rollback", |page| {
         for step in &rung.steps {
             write_step(page, plan, step);
         }
@@ -165,7 +167,7 @@ fn write_step(page: &mut Markdown, plan: &Plan, step: &Step) {
     }
 }
 
-/// The arguments one a line, and the unit file as it will be written.
+/// Writes the arguments, one on each line, and the unit file.
 fn write_created_files(page: &mut Markdown, create: &CreateAction) {
     if !create.args.is_empty() {
         page.paragraph("arguments:");
@@ -182,7 +184,7 @@ fn write_notes(page: &mut Markdown, title: &str, notes: &[Note]) {
     let items: Vec<String> = note_sentences(notes).iter().map(|note| text(note)).collect();
     match items.len() {
         0 => page.paragraph("none"),
-        1..=MOST_UNFOLDED => page.list(items),
+        1..=MAX_UNFOLDED => page.list(items),
         number => page.fold(&format!("{number} advisories"), |page| page.list(items)),
     }
 }
@@ -201,7 +203,7 @@ fn write_checks(page: &mut Markdown, plan: &Plan) {
         page.row(&["result", "check", "rule"].map(str::to_owned));
         page.row(&["---", "---", "---"].map(str::to_owned));
     };
-    // What was not simply well is seen without a click.
+    // Checks that did not pass stay unfolded.
     if plan.checks.iter().any(|check| check.outcome != CheckOutcome::Passed) {
         head(page);
         plan.checks.iter().filter(|check| check.outcome != CheckOutcome::Passed).for_each(|check| row(page, check));
@@ -214,7 +216,7 @@ fn write_checks(page: &mut Markdown, plan: &Plan) {
     });
 }
 
-/// Markdown that grows block by block. Titles are escaped here; everything else is when it comes.
+/// A Markdown builder. It escapes headings; the caller escapes everything else.
 #[derive(Default)]
 struct Markdown {
     out: String,
@@ -259,7 +261,7 @@ impl Markdown {
         self.line(&format!("| {} |", cells.join(" | ")));
     }
 
-    /// `kind` as GitHub knows it: `WARNING`, `CAUTION`.
+    /// `kind` is a GitHub alert type, such as `WARNING` or `CAUTION`.
     fn callout(&mut self, kind: &str, items: &[String]) {
         self.line(&format!("> [!{kind}]"));
         for item in items {
@@ -277,7 +279,7 @@ impl Markdown {
         self.blank();
     }
 
-    /// Lines as they are. The fence is longer than any row of backticks within.
+    /// A code block whose fence is longer than any run of backticks inside it.
     fn verbatim(&mut self, lines: &str) {
         let longest = lines.split(|c| c != '`').map(str::len).max().unwrap_or_default();
         let fence = "`".repeat(longest.max(2) + 1);
@@ -288,34 +290,34 @@ impl Markdown {
     }
 }
 
-/// Text from elsewhere as Markdown that shows just this text, on one line, in a table as well.
+/// Escapes untrusted text so that it renders literally on one line, also inside a table.
 ///
-/// GitHub makes links of `#12` and tells people whose names stand after an `@`: an empty comment between keeps it from both.
+/// GitHub links `#12` and notifies `@name`. An empty comment after the sign prevents both.
 fn text(text: &str) -> String {
     let visible = escape(text);
     let chars: Vec<char> = visible.trim().chars().collect();
     let digits = chars.iter().take_while(|c| c.is_ascii_digit()).count();
-    let is_word = |place: usize| chars.get(place).is_some_and(|c| c.is_alphanumeric());
+    let is_word = |index: usize| chars.get(index).is_some_and(|c| c.is_alphanumeric());
     let mut out = String::with_capacity(visible.len());
-    for (place, &c) in chars.iter().enumerate() {
-        let begins = place == 0 && matches!(c, '#' | '+' | '-' | '=' | '>' | ':');
-        let numbers = place > 0
-            && place == digits
+    for (index, &c) in chars.iter().enumerate() {
+        let starts_block = index == 0 && matches!(c, '#' | '+' | '-' | '=' | '>' | ':');
+        let starts_list = index > 0
+            && index == digits
             && matches!(c, '.' | ')')
-            && chars.get(place + 1).is_none_or(|next| *next == ' ');
-        let within_a_word = place > 0 && is_word(place - 1) && is_word(place + 1);
-        let means_something = match c {
+            && chars.get(index + 1).is_none_or(|next| *next == ' ');
+        let within_a_word = index > 0 && is_word(index - 1) && is_word(index + 1);
+        let is_special = match c {
             '\\' | '`' | '*' | '[' | ']' | '<' | '|' | '~' | '&' | '$' | '{' | '}' => true,
             '_' => !within_a_word,
-            _ => begins || numbers,
+            _ => starts_block || starts_list,
         };
-        if means_something {
+        if is_special {
             out.push('\\');
         }
         out.push(c);
         let is_reference = match c {
-            '#' => chars.get(place + 1).is_some_and(char::is_ascii_digit),
-            '@' => is_word(place + 1) && !(place > 0 && is_word(place - 1)),
+            '#' => chars.get(index + 1).is_some_and(char::is_ascii_digit),
+            '@' => is_word(index + 1) && !(index > 0 && is_word(index - 1)),
             _ => false,
         };
         if is_reference {

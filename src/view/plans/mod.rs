@@ -1,8 +1,10 @@
 //! Plans and refusals, as text, Markdown and graphs.
 
 pub(crate) mod choices;
+pub(crate) mod diff;
 pub(crate) mod graph;
 pub(crate) mod markdown;
+mod merge;
 pub(crate) mod phrases;
 pub(crate) mod plan;
 pub(crate) mod refusal;

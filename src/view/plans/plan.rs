@@ -1,107 +1,45 @@
-//! A plan for a person who is about to touch production.
+//! The detailed view of a plan (`-verbose`), and the texts that all views of a plan share.
 
 use crate::plan::model::{
-    Action, CheckOutcome, Foreseen, GoesOn, Kind, MemberAction, NoReturn, Note, Plan, Rung, Step, StepId, Summary,
+    Action, CheckOutcome, Foreseen, GoesOn, Kind, MemberAction, NoReturn, Note, Plan, Rung, StepId, Summary,
 };
 use crate::spec::model::HoldPoint;
 use crate::units::Span;
-use crate::view::plans::phrases::verb;
+use crate::view::plans::merge::merged_notes;
 use crate::view::plans::restore::write_source;
-use crate::view::plans::step::{StepWriter, headline};
+use crate::view::plans::step::StepWriter;
 use crate::view::terminal::page::{Page, Style, Tone, cell};
 use crate::view::terminal::words::{count, grouped, listed, span};
 
-/// Labels of the parts that follow the steps.
-const PART: usize = 12;
+/// Width of the labels of the sections that follow the steps.
+const SECTION_WIDTH: usize = 12;
 
-/// The whole plan.
-#[must_use]
-pub fn plan_text(plan: &Plan, style: Style) -> String {
+/// Renders a plan with its gates, timeouts, digests, sources and passed checks.
+pub(crate) fn verbose_plan_text(plan: &Plan, style: Style) -> String {
     let mut page = Page::new(style);
     write_head(&mut page, plan);
     let mut steps = StepWriter::new(plan);
     for rung in &plan.rungs {
         write_rung(&mut page, &mut steps, plan, rung);
     }
-    for (place, later) in plan.later.iter().enumerate() {
-        write_later(&mut page, plan, place, later);
+    for (index, later) in plan.later.iter().enumerate() {
+        write_later(&mut page, plan, index, later);
     }
     write_checks(&mut page, plan);
-    with_end(page, plan)
-}
-
-/// A rung after the first one of a climb, which was approved as a whole: where it leads, what is new to be known, and each step in a
-/// line.
-#[must_use]
-pub fn rung_text(plan: &Plan, style: Style) -> String {
-    let mut page = Page::new(style);
-    write_head(&mut page, plan);
-    with_end(page, plan)
-}
-
-/// What stands right above the question, in every plan.
-fn with_end(mut page: Page, plan: &Plan) -> String {
     page.blank();
     write_notes(&mut page, "warnings", Tone::Warn, &plan.warnings);
     page.blank();
-    write_overview(&mut page, plan);
     page.text(0, Tone::Strong, &last_line(plan));
     page.finish()
 }
 
-/// Each step in a line, at the end: what is asked for below it stands on the same screen. Not of a plan that is short itself.
-fn write_overview(page: &mut Page, plan: &Plan) {
-    const FEWEST: usize = 4;
-    const PLACE: usize = 4;
-    const VERB: usize = 11;
-    if plan.steps().count() < FEWEST {
-        return;
-    }
-    page.text(0, Tone::Strong, "In short");
-    for rung in &plan.rungs {
-        let line_before = rung.no_return.as_ref().map(|no_return| line_stands_before(rung, no_return));
-        let stops = rung.no_return.as_ref().is_some_and(|line| line.hold.is_some() && line.goes_on.is_none());
-        let stops = if stops { ": the run stops here" } else { "" };
-        let line = |page: &mut Page| page.text(2 + PLACE, Tone::Warn, &format!("── {}{stops}", no_return_title(rung)));
-        for step in &rung.steps {
-            if line_before == Some(Some(step.id)) {
-                line(page);
-            }
-            let place = step.id.0.to_string();
-            let labels = [cell(Tone::Strong, &place, PLACE), cell(Tone::Name, verb(&step.action), VERB)];
-            page.row(2, &labels, Tone::Plain, &in_short(plan, step));
-        }
-        if line_before == Some(None) {
-            line(page);
-        }
-    }
-    for (place, later) in plan.later.iter().enumerate() {
-        page.text(2, Tone::Plain, &later_title(plan, place, later));
-    }
-    page.blank();
-}
-
-/// On whom; of a member also what it is and becomes, and how long that takes.
-fn in_short(plan: &Plan, step: &Step) -> String {
-    let whole = headline(plan, &step.action);
-    let whom = match &step.action {
-        Action::Member(_) => whole.as_str(),
-        _ => whole.split(':').next().unwrap_or_default(),
-    };
-    if step.estimate.duration().as_secs() < 5 {
-        whom.to_owned()
-    } else {
-        format!("{whom}, about {}", span(step.estimate))
-    }
-}
-
-/// What a plan comes to, in one or two sentences: the last line of it, and what `apply` of a saved one begins with.
+/// The one-line summary of a plan. It ends the plan, and `apply` of a saved plan begins with it.
 #[must_use]
 pub fn last_line(plan: &Plan) -> String {
     if plan.is_empty() && plan.summary.to.minor() != plan.declared.version.minor() {
-        let so_far = if plan.summary.to < plan.declared.version { "up" } else { "down" };
+        let direction = if plan.summary.to < plan.declared.version { "up" } else { "down" };
         return format!(
-            "No changes {so_far} to {}. Cluster {}: {} at {}; {} is declared.",
+            "No changes {direction} to {}. Cluster {}: {} at {}; the spec declares {}.",
             plan.summary.to.minor(),
             plan.cluster,
             count(plan.summary.members, "member", "members"),
@@ -111,7 +49,7 @@ pub fn last_line(plan: &Plan) -> String {
     }
     if plan.is_empty() {
         return format!(
-            "No changes. Cluster {} is at the declared version: {} at {}. `quorate drift` compares all else.",
+            "No changes. Cluster {} is at the declared version: {} at {}. Run `quorate drift` to check everything else.",
             plan.cluster,
             count(plan.summary.members, "member", "members"),
             plan.summary.to
@@ -126,7 +64,7 @@ pub fn last_line(plan: &Plan) -> String {
         actions.filter(|action| wanted(action)).count()
     };
     let created = tally(|action| usize::from(matches!(action, Action::CreateMember(_))));
-    // What is created or put back is started as well.
+    // Members that are created or restored are also started, and are not counted twice.
     let replaced = tally(|action| usize::from(matches!(action, Action::ReplaceData(_))));
     let together = match created + replaced {
         0 => tally(|action| match action {
@@ -135,13 +73,13 @@ pub fn last_line(plan: &Plan) -> String {
         }),
         _ => 0,
     };
-    let goes_down = plan.kind == Kind::Downgrade;
+    let downgrades = plan.kind == Kind::Downgrade;
     let started_down = changes(|action| action.only_starts() && action.from > action.to);
-    let started_down = if goes_down { started_down } else { 0 };
+    let started_down = if downgrades { started_down } else { 0 };
     let parts: Vec<String> = [
         (created, "to create"),
         (tally(|action| usize::from(matches!(action, Action::RepairBinary(_)))), "to repair"),
-        (replaced, if plan.kind == Kind::Restore { "to restore, all at once" } else { "to put back, all at once" }),
+        (replaced, if plan.kind == Kind::Restore { "to restore, all at once" } else { "to roll back, all at once" }),
         (
             if replaced > 0 {
                 0
@@ -153,7 +91,7 @@ pub fn last_line(plan: &Plan) -> String {
         (changes(|action| !action.only_starts() && action.from < action.to), "to upgrade"),
         (
             changes(|action| action.from > action.to) - started_down,
-            if goes_down { "to downgrade" } else { "to put back" },
+            if downgrades { "to downgrade" } else { "to roll back" },
         ),
         (changes(|action| !action.only_starts() && action.from == action.to), "to restart"),
     ]
@@ -161,15 +99,15 @@ pub fn last_line(plan: &Plan) -> String {
     .filter(|(number, _)| *number > 0)
     .map(|(number, what)| format!("{} {what}", count(number, "member", "members")))
     .collect();
-    let what = if parts.is_empty() { "no member is changed".to_owned() } else { parts.join(", ") };
+    let what = if parts.is_empty() { "no member changes".to_owned() } else { parts.join(", ") };
     if plan.later.is_empty() {
         return format!("Plan: {what}. About {}.", span(plan.summary.estimate));
     }
     let all = plan.later.iter().map(|later| later.estimate);
     let all = all.fold(plan.summary.estimate, |sum, one| Span::from(sum.duration().saturating_add(one.duration())));
-    let more = count(plan.later.len(), "rung", "rungs");
-    let way = if *plan.goal() < plan.summary.to { "down" } else { "up" };
-    format!("Plan: {what}; then {more} more, {way} to {}. About {} in all.", plan.goal(), span(all))
+    let more = count(plan.later.len(), "more rung", "more rungs");
+    let direction = if *plan.goal() < plan.summary.to { "down" } else { "up" };
+    format!("Plan: {what}; then {more}, {direction} to {}. About {} in total.", plan.goal(), span(all))
 }
 
 fn write_head(page: &mut Page, plan: &Plan) {
@@ -183,36 +121,47 @@ fn write_head(page: &mut Page, plan: &Plan) {
     }
 }
 
-/// Which cluster, from where to where.
+/// The cluster's name and its change of version.
 pub(in crate::view) fn title(plan: &Plan) -> String {
     let summary = &plan.summary;
     match (&plan.kind, &summary.from) {
-        (Kind::Create, _) => format!("Cluster {}: to be created, etcd {}", plan.cluster, summary.to),
+        (Kind::Create, _) => format!("Cluster {}: create with etcd {}", plan.cluster, summary.to),
         (Kind::Rollback, Some(from)) if *from == summary.to && plan.members_changed() == 0 => {
-            format!("Cluster {}: stays at {from}, the rollback is given up", plan.cluster)
+            format!("Cluster {}: cancel the rollback and stay at {from}", plan.cluster)
         }
-        (Kind::Rollback, Some(from)) => format!("Cluster {}: back from {from} to {}", plan.cluster, summary.to),
-        (Kind::Restore, _) => format!("Cluster {}: to be restored from a backup, at {}", plan.cluster, summary.to),
-        (_, Some(_)) if only_the_cluster_version_is_left(plan) => {
+        (Kind::Rollback, Some(from)) => format!("Cluster {}: roll back from {from} to {}", plan.cluster, summary.to),
+        (Kind::Restore, _) => format!("Cluster {}: restore from a backup, at {}", plan.cluster, summary.to),
+        (_, Some(_)) if awaits_cluster_version(plan) => {
             let version = plan.basis.cluster_version.map_or_else(String::new, |minor| format!(" {minor}"));
             format!(
-                "Cluster {}: all members run {}; the cluster version{version} has still to move",
+                "Cluster {}: all members run {}; the cluster version{version} has not been updated yet",
                 plan.cluster, summary.to
             )
         }
-        (_, Some(from)) if !plan.later.is_empty() => {
-            let way = [from, &summary.to].into_iter().chain(plan.later.iter().map(|later| &later.to));
-            let mut way: Vec<String> = way.map(ToString::to_string).collect();
-            // A rung may only restart members.
-            way.dedup();
-            format!("Cluster {}: {}", plan.cluster, way.join(" -> "))
-        }
-        (_, Some(from)) if from != &summary.to => format!("Cluster {}: {from} -> {}", plan.cluster, summary.to),
-        (_, _) => format!("Cluster {}: {}", plan.cluster, summary.to),
+        (_, _) => format!("Cluster {}: {}", plan.cluster, version_path(plan).join(" -> ")),
     }
 }
 
-fn only_the_cluster_version_is_left(plan: &Plan) -> bool {
+/// The versions that the cluster passes through, beginning with the current one.
+pub(super) fn version_path(plan: &Plan) -> Vec<String> {
+    let versions = plan.summary.from.iter().chain([&plan.summary.to]).chain(plan.later.iter().map(|later| &later.to));
+    let mut path: Vec<String> = versions.map(ToString::to_string).collect();
+    // A rung may only restart members.
+    path.dedup();
+    path
+}
+
+/// The members that did not respond when the plan was made.
+pub(super) fn unresponsive(plan: &Plan) -> Vec<&str> {
+    let members = plan.basis.members.iter().filter(|(_, member)| member.server_version.is_none());
+    members.map(|(name, _)| name.as_str()).collect()
+}
+
+pub(super) fn is_downgrade(rung: &Rung) -> bool {
+    rung.from.is_some_and(|from| from > rung.to)
+}
+
+fn awaits_cluster_version(plan: &Plan) -> bool {
     let to = &plan.summary.to;
     plan.basis.cluster_version != Some(to.minor())
         && !plan.basis.members.is_empty()
@@ -220,36 +169,26 @@ fn only_the_cluster_version_is_left(plan: &Plan) -> bool {
         && plan.members_changed() == 0
 }
 
-/// What there is already of a cluster that is to be created.
-fn made_already(plan: &Plan) -> String {
-    let made = plan.basis.members.iter().filter(|(_, member)| member.binary_path.is_some());
-    let made: Vec<&str> = made.map(|(name, _)| name.as_str()).collect();
-    match made.len() {
-        0 => "nothing is there yet".to_owned(),
-        1 => format!("{} is made already, and has not started", made[0]),
-        number if number == plan.summary.members => "all are made already, and none has started".to_owned(),
-        _ => format!("{} are made already, and have not started", crate::view::terminal::words::listed(&made)),
+/// How much of a new cluster exists already.
+fn creation_progress(plan: &Plan) -> String {
+    let created = plan.basis.members.iter().filter(|(_, member)| member.binary_path.is_some());
+    let created: Vec<&str> = created.map(|(name, _)| name.as_str()).collect();
+    match created.len() {
+        0 => "none exists yet".to_owned(),
+        1 => format!("{} exists but has not started", created[0]),
+        number if number == plan.summary.members => "all exist but none has started".to_owned(),
+        _ => format!("{} exist but have not started", listed(&created)),
     }
 }
 
-/// What was seen of the cluster, for the line below the title.
+/// The observed state of the cluster, for the line below the title.
 pub(in crate::view) fn head_facts(plan: &Plan) -> Vec<String> {
     let summary = &plan.summary;
     let mut facts = vec![count(summary.members, "member", "members")];
-    let silent: Vec<&str> = match plan.kind {
-        Kind::Create => Vec::new(),
-        _ => plan
-            .basis
-            .members
-            .iter()
-            .filter(|(_, member)| member.server_version.is_none())
-            .map(|(name, _)| name.as_str())
-            .collect(),
-    };
-    match (plan.kind, silent.as_slice()) {
-        (Kind::Create, _) => facts.push(made_already(plan)),
-        (_, []) => facts.push("all answer".to_owned()),
-        (_, silent) => facts.push(format!("no answer from {}", crate::view::terminal::words::listed(silent))),
+    match (plan.kind, unresponsive(plan).as_slice()) {
+        (Kind::Create, _) => facts.push(creation_progress(plan)),
+        (_, []) => facts.push("all respond".to_owned()),
+        (_, down) => facts.push(format!("no response from {}", listed(down))),
     }
     facts.extend(summary.leader.as_ref().map(|leader| format!("leader {leader}")));
     facts.extend(plan.basis.cluster_version.map(|minor| format!("cluster version {minor}")));
@@ -260,9 +199,9 @@ pub(in crate::view) fn head_facts(plan: &Plan) -> Vec<String> {
     facts
 }
 
-/// Who runs what, when not all run the same.
+/// Each member's version, if they differ.
 pub(in crate::view) fn mixed_versions(plan: &Plan) -> Option<String> {
-    // Who does not answer is told above, and runs nothing that could differ.
+    // An unresponsive member has no known version, so it does not make the versions mixed.
     let mut versions = plan.basis.members.values().filter_map(|member| member.server_version.as_ref());
     let first = versions.next()?;
     if versions.all(|version| version == first) {
@@ -270,35 +209,35 @@ pub(in crate::view) fn mixed_versions(plan: &Plan) -> Option<String> {
     }
     let each = plan.basis.members.iter().map(|(name, member)| match &member.server_version {
         Some(version) => format!("{name} {version}"),
-        None => format!("{name} does not answer"),
+        None => format!("{name} unknown"),
     });
-    Some(format!("versions are mixed: {}", each.collect::<Vec<_>>().join(" · ")))
+    Some(format!("mixed versions: {}", each.collect::<Vec<_>>().join(", ")))
 }
 
-/// A rung after those of this plan.
-fn write_later(page: &mut Page, plan: &Plan, place: usize, later: &Foreseen) {
+/// Writes a later rung of a multi-version plan.
+fn write_later(page: &mut Page, plan: &Plan, index: usize, later: &Foreseen) {
     page.blank();
-    page.rule(2, Tone::Strong, &later_title(plan, place, later));
+    page.rule(2, Tone::Strong, &later_title(plan, index, later));
     page.text(2, Tone::Faint, FORESEEN);
     let alone = alone(plan, later);
     write_rung(page, &mut StepWriter::new(&alone), &alone, &later.rung);
 }
 
-/// What is said of every rung that follows those of a plan.
+/// The caveat that is shown with every later rung.
 pub(in crate::view) const FORESEEN: &str =
-    "as it will be by what is there now; planned again, on a fresh look, when its turn comes";
+    "a forecast from the current state; this rung is planned again when its turn comes";
 
-pub(in crate::view) fn later_title(plan: &Plan, place: usize, later: &Foreseen) -> String {
+pub(in crate::view) fn later_title(plan: &Plan, index: usize, later: &Foreseen) -> String {
     let soak = plan.declared.rollout.rung_soak;
     let after = if soak.is_zero() { String::new() } else { format!(" after {soak}") };
-    let way = match later.from == later.to {
-        true => format!("restarts at {}", later.to),
+    let change = match later.from == later.to {
+        true => format!("restart at {}", later.to),
         false => format!("{} -> {}", later.from, later.to),
     };
-    format!("then{after} {way}, {} of {}", place + 2, plan.later.len() + 1)
+    format!("then{after} {change}, rung {} of {}", index + 2, plan.later.len() + 1)
 }
 
-/// A rung that is foreseen as a plan of its own, so that its steps are told as those of the first.
+/// A later rung as a plan of its own, so that its steps can be rendered like those of the first.
 pub(in crate::view) fn alone(plan: &Plan, later: &Foreseen) -> Plan {
     let summary = Summary { from: Some(later.from.clone()), to: later.to.clone(), ..plan.summary.clone() };
     Plan { rungs: vec![later.rung.clone()], later: Vec::new(), summary, ..plan.clone() }
@@ -341,7 +280,7 @@ fn write_rung(page: &mut Page, steps: &mut StepWriter<'_>, plan: &Plan, rung: &R
     write_notes(page, "advisories", Tone::Plain, &rung.advisories);
 }
 
-/// The step right after the line: the last member, or the step that completes the rung.
+/// The step that follows the point of no return: the last member, or the step that completes the rung.
 pub(in crate::view) fn line_stands_before(rung: &Rung, no_return: &NoReturn) -> Option<StepId> {
     let last_member = rung.steps.iter().rfind(|step| matches!(step.action, Action::Member(_)));
     let finish = rung.steps.iter().rfind(|step| matches!(step.action, Action::Finish { .. }));
@@ -359,37 +298,39 @@ fn write_no_return(page: &mut Page, rung: &Rung, no_return: &NoReturn) {
     page.rule(2, Tone::Warn, "");
 }
 
-/// What the line is called. On the way down, the old binaries are the newer ones, and can always be put back.
+/// The name of the point of no return. A downgrade has none in the strict sense: it can be upgraded again.
 pub(in crate::view) fn no_return_title(rung: &Rung) -> &'static str {
-    let goes_down = rung.from.is_some_and(|from| from > rung.to);
-    if goes_down { "the last one of the newer version" } else { "point of no return" }
+    if is_downgrade(rung) { "last member on the newer version" } else { "point of no return" }
 }
 
-/// Which step is the one that cannot be taken back by the old binaries.
+/// Names the step after which the old binaries no longer work.
 pub(in crate::view) fn what_completes(rung: &Rung, no_return: &NoReturn) -> String {
     if no_return.before_last_member {
-        format!("the next step completes {}: it is the last member, whichever that is by then", rung.to)
+        format!(
+            "the next step moves the last member to {}; which member that is depends on the leader at that time",
+            rung.to
+        )
     } else {
-        format!("the next step completes {}", rung.to)
+        format!("the next step completes the move to {}", rung.to)
     }
 }
 
-/// The way back on either side of it, whether the run stops there, and where that is known from.
+/// How to roll back before and after the point of no return, whether the run pauses there, and the source.
 pub(in crate::view) fn no_return_rows(no_return: &NoReturn) -> [(&'static str, String); 4] {
     let hold = match (no_return.hold, &no_return.goes_on) {
-        (Some(HoldPoint::NoReturn), None) => "the run stops here (hold_before = \"no-return\")".to_owned(),
+        (Some(HoldPoint::NoReturn), None) => "the run pauses here (hold_before = \"no-return\")".to_owned(),
         (Some(HoldPoint::NoReturn), Some(GoesOn::WasHeld { run })) => {
-            format!("run {run} was held here (hold_before = \"no-return\"): this run goes on")
+            format!("run {run} paused here (hold_before = \"no-return\"); this run continues")
         }
         (Some(HoldPoint::NoReturn), Some(GoesOn::OnlyStarts)) => {
-            "not here: who is left is down with the new binary in place, and is only started".to_owned()
+            "no: the remaining members are down with the new binary installed, and only need a start".to_owned()
         }
-        (None, _) => "none: the run goes on by itself (hold_before = \"no-return\" would stop it here)".to_owned(),
+        (None, _) => "no: set hold_before = \"no-return\" to pause the run here".to_owned(),
     };
     [
-        ("up to it", no_return.up_to_there.clone()),
+        ("before it", no_return.up_to_there.clone()),
         ("after it", no_return.after.clone()),
-        ("hold", hold),
+        ("pause", hold),
         ("source", no_return.source.clone()),
     ]
 }
@@ -400,7 +341,7 @@ fn write_checks(page: &mut Page, plan: &Plan) {
         return;
     }
     page.blank();
-    page.row(2, &[cell(Tone::Strong, "checks", PART)], Tone::Plain, &checks_total(plan));
+    page.row(2, &[cell(Tone::Strong, "checks", SECTION_WIDTH)], Tone::Plain, &checks_total(plan));
     for check in &plan.checks {
         let (tone, word) = outcome(check.outcome);
         page.row(4, &[cell(tone, word, OUTCOME)], Tone::Plain, &format!("{} ({})", check.text, check.rule));
@@ -410,7 +351,7 @@ fn write_checks(page: &mut Page, plan: &Plan) {
 pub(in crate::view) fn checks_total(plan: &Plan) -> String {
     let number = |wanted| plan.checks.iter().filter(|check| check.outcome == wanted).count();
     format!(
-        "{} passed, {} known only during the run, {}",
+        "{} passed, {} deferred to the run, {}",
         number(CheckOutcome::Passed),
         number(CheckOutcome::Later),
         count(number(CheckOutcome::Warning) + note_sentences(&plan.warnings).len(), "warning", "warnings")
@@ -427,7 +368,7 @@ pub(in crate::view) fn outcome(outcome: CheckOutcome) -> (Tone, &'static str) {
 
 fn write_list(page: &mut Page, title: &str, tone: Tone, items: &[String]) {
     if items.is_empty() {
-        page.row(2, &[cell(Tone::Strong, title, PART)], Tone::Plain, "none");
+        page.row(2, &[cell(Tone::Strong, title, SECTION_WIDTH)], Tone::Plain, "none");
         return;
     }
     page.text(2, Tone::Strong, title);
@@ -440,38 +381,11 @@ pub(in crate::view) fn write_notes(page: &mut Page, title: &str, tone: Tone, not
     write_list(page, title, tone, &note_sentences(notes));
 }
 
-/// Notes with whom they are about, the name of their rule and its source. What is so for several members is said once.
+/// Each note with its members, rule and source. A note that applies to several members appears once.
 pub(in crate::view) fn note_sentences(notes: &[Note]) -> Vec<String> {
-    let of_each = |note: &Note| note.member.as_ref().map(|member| without_name(&note.text, member.as_str()));
-    let mut groups: Vec<(Option<String>, Vec<&Note>)> = Vec::new();
-    for note in notes {
-        let text = of_each(note);
-        let is_same = |(other, group): &&mut (Option<String>, Vec<&Note>)| {
-            text.is_some()
-                && *other == text
-                && group.first().is_some_and(|one| (&one.rule, &one.source) == (&note.rule, &note.source))
-        };
-        match groups.iter_mut().find(is_same) {
-            Some((_, group)) => group.push(note),
-            None => groups.push((text, vec![note])),
-        }
-    }
-    let sentence = |(text, group): &(Option<String>, Vec<&Note>)| {
-        let first = group.first()?;
-        let members: Vec<&str> = group.iter().filter_map(|note| Some(note.member.as_ref()?.as_str())).collect();
-        let whose = if members.is_empty() { String::new() } else { format!("{}: ", listed(&members)) };
-        let source = first.source.as_ref().map(|source| format!("; {source}")).unwrap_or_default();
-        let text = text.as_ref().filter(|_| group.len() > 1).unwrap_or(&first.text);
-        Some(format!("{whose}{text} ({}{source})", first.rule))
+    let sentence = |(text, note): (String, &Note)| {
+        let source = note.source.as_ref().map(|source| format!("; {source}")).unwrap_or_default();
+        format!("{text} ({}{source})", note.rule)
     };
-    groups.iter().filter_map(sentence).collect()
-}
-
-/// A text about a member as one about each of several.
-fn without_name(text: &str, member: &str) -> String {
-    let word = |word: &str| {
-        let bare = word.trim_end_matches([',', '.', ';', ':', ')']);
-        if bare == member { word.replacen(member, "each", 1) } else { word.to_owned() }
-    };
-    text.split(' ').map(word).collect::<Vec<_>>().join(" ")
+    merged_notes(notes).into_iter().map(sentence).collect()
 }

@@ -1,129 +1,152 @@
-//! Why there is no plan, and other reasons to stop before the first step: all of them at once.
+//! Refusals and errors. Each finding ends with its fix.
 
 use crate::plan::model::Refusal;
+use crate::view::plans::merge::{Merged, group_by, merge};
 use crate::view::plans::step::diff_tone;
 use crate::view::terminal::page::{Page, Style, Tone, cell};
-use crate::view::terminal::words::{count, whom};
+use crate::view::terminal::words::count;
 
-const LABEL: usize = 8;
-/// The rule that a saved plan is held to.
+/// The rule that refuses a stale saved plan.
 pub(in crate::view) const STALE: &str = "saved-plan-holds";
 
-/// Every reason why there is no plan.
+/// Renders why there is no plan: one finding for each cause, however many members it affects.
 #[must_use]
 pub fn refusals_text(cluster: &str, refusals: &[Refusal], style: Style) -> String {
+    let mut sorted: Vec<&Refusal> = refusals.iter().collect();
+    sorted.sort();
+    let findings = group_by(sorted, cause);
     let mut page = Page::new(style);
-    let mut reasons: Vec<&Refusal> = refusals.iter().collect();
-    reasons.sort();
-    page.text(0, Tone::Bad, &format!("Refused: there is no safe plan for cluster {cluster}."));
-    let grouped = grouped(&reasons);
-    for (place, group) in grouped.iter().enumerate() {
+    let problems = count(findings.len(), "problem", "problems");
+    page.text(0, Tone::Strong, &format!("Refused: found {problems} in cluster {cluster}. Nothing was changed."));
+    for finding in &findings {
         page.blank();
-        write_refusals(&mut page, place + 1, group);
+        write_finding(&mut page, finding);
     }
-    page.blank();
-    let last = format!("{} Nothing was changed.", sentence(grouped.len()));
-    page.text(0, Tone::Strong, &last);
-    page.finish() + &more_about(reasons.iter().map(|reason| reason.rule.as_str()), style)
+    page.finish()
 }
 
-/// Where to read on: the first of the rules, and that there are others. Nothing where there is none.
+/// Refusals have one cause if their rule, requirement and fix are the same apart from names, addresses and numbers.
+fn cause(refusal: &Refusal) -> (&str, Option<&str>, [Vec<&str>; 2]) {
+    let names = [refusal.member.as_ref().map(|member| member.as_str()), refusal.host.as_deref()];
+    let is_general = |word: &&str| {
+        !word.contains(|c: char| c.is_ascii_digit() || c == '/')
+            && !names
+                .iter()
+                .flatten()
+                .any(|name| word.split(|c: char| ",;:=()`".contains(c)).any(|part| part.trim_end_matches('.') == *name))
+    };
+    let words = [&refusal.must, &refusal.fix].map(|text| text.split(' ').filter(is_general).collect());
+    (&refusal.rule, refusal.source.as_deref(), words)
+}
+
+fn write_finding(page: &mut Page, refusals: &[&Refusal]) {
+    let Some(first) = refusals.first() else { return };
+    let merged =
+        |field: fn(&Refusal) -> &str| merge(refusals.iter().map(|refusal| (refusal.member.as_ref(), field(refusal))));
+    let observed: Vec<String> = merged(|refusal| &refusal.seen).iter().map(Merged::with_members).collect();
+    let Some((headline, others)) = observed.split_first() else { return };
+    page.hanging(0, Tone::Bad, "Error:", &format!("{headline} ({})", first.rule));
+    for other in others {
+        page.text("Error: ".len(), Tone::Plain, other);
+    }
+    page.blank();
+    let hosts = distinct(refusals.iter().filter_map(|refusal| refusal.host.as_deref()).filter(|host| *host != "local"));
+    if !hosts.is_empty() {
+        page.hanging(2, Tone::Faint, if hosts.len() == 1 { "Host:" } else { "Hosts:" }, &hosts.join(", "));
+    }
+    write_merged(page, Tone::Faint, "Expected:", &merged(|refusal| &refusal.must));
+    if let Some(source) = &first.source {
+        page.hanging(2, Tone::Faint, "Source:", source);
+    }
+    write_details(page, &first.rule);
+    write_merged(page, Tone::Strong, "Fix:", &merged(|refusal| &refusal.fix));
+    for diff in distinct(refusals.iter().map(|refusal| &refusal.diff).filter(|diff| !diff.is_empty())) {
+        page.blank();
+        diff.iter().for_each(|line| page.verbatim(6, diff_tone(line), line));
+    }
+}
+
+fn distinct<T: PartialEq>(items: impl Iterator<Item = T>) -> Vec<T> {
+    let mut kept = Vec::new();
+    for item in items {
+        if !kept.contains(&item) {
+            kept.push(item);
+        }
+    }
+    kept
+}
+
+/// Members are named only where their texts differ.
+fn write_merged(page: &mut Page, tone: Tone, label: &str, texts: &[Merged<'_>]) {
+    match texts {
+        [only] => page.hanging(2, tone, label, &only.text),
+        _ => {
+            for (index, text) in texts.iter().enumerate() {
+                let label = cell(tone, if index == 0 { label } else { "" }, label.len() + 1);
+                page.row(2, &[label], Tone::Plain, &text.with_members());
+            }
+        }
+    }
+}
+
+fn write_details(page: &mut Page, rule: &str) {
+    page.hanging(2, Tone::Faint, "Details:", &format!("quorate explain {rule}"));
+}
+
+/// A line that points to `explain` for the first of the rules. Empty if there is no rule.
 #[must_use]
 pub fn more_about<'a>(rules: impl IntoIterator<Item = &'a str>, style: Style) -> String {
     let mut rules = rules.into_iter();
     let Some(first) = rules.next() else { return String::new() };
-    let (of, other) = if rules.any(|rule| rule != first) { ("each", ", and so on") } else { ("it", "") };
+    let others = if rules.any(|rule| rule != first) { " (likewise for the other rules)" } else { "" };
     let mut page = Page::new(style);
-    page.text(0, Tone::Faint, &format!("More about {of}: quorate explain {first}{other}"));
+    page.text(0, Tone::Faint, &format!("Details: quorate explain {first}{others}"));
     page.finish()
 }
 
-fn sentence(number: usize) -> String {
-    format!("{} to refuse, listed above.", count(number, "reason", "reasons"))
-}
-
-/// Those that say the same of several members, or of several options, together: what is to be done stands there once.
-fn grouped<'r>(reasons: &[&'r Refusal]) -> Vec<Vec<&'r Refusal>> {
-    let mut groups: Vec<Vec<&Refusal>> = Vec::new();
-    for reason in reasons {
-        let says_the_same = |group: &&mut Vec<&Refusal>| {
-            group.first().is_some_and(|first| {
-                (&first.rule, &first.must, &first.fix, &first.source)
-                    == (&reason.rule, &reason.must, &reason.fix, &reason.source)
-                    && first.diff.is_empty()
-                    && reason.diff.is_empty()
-            })
-        };
-        match groups.iter_mut().find(says_the_same) {
-            Some(group) => group.push(reason),
-            None => groups.push(vec![reason]),
-        }
-    }
-    groups
-}
-
-fn write_refusals(page: &mut Page, number: usize, group: &[&Refusal]) {
-    let Some(refusal) = group.first() else { return };
-    let whom = |refusal: &Refusal| whom(refusal.member.as_ref(), refusal.host.as_deref());
-    let number = number.to_string();
-    let head = match group.len() {
-        1 => format!("{}: {}", whom(refusal), refusal.rule),
-        times => format!("{}, {times} times", refusal.rule),
-    };
-    page.row(2, &[cell(Tone::Bad, &number, 4)], Tone::Strong, &head);
-    for (place, one) in group.iter().enumerate() {
-        let label = if place == 0 { "seen" } else { "" };
-        let seen = if group.len() == 1 { one.seen.clone() } else { format!("{}: {}", whom(one), one.seen) };
-        page.row(6, &[cell(Tone::Faint, label, LABEL)], Tone::Plain, &seen);
-    }
-    for (label, text) in [("rule", &refusal.must), ("do", &refusal.fix)] {
-        page.row(6, &[cell(Tone::Faint, label, LABEL)], Tone::Plain, text);
-    }
-    for line in &refusal.diff {
-        page.verbatim(6 + LABEL, diff_tone(line), line);
-    }
-    if let Some(source) = &refusal.source {
-        page.row(6, &[cell(Tone::Faint, "source", LABEL)], Tone::Faint, source);
-    }
-}
-
-/// A saved plan that no longer fits what is there.
+/// Renders the refusal of a saved plan that no longer matches the cluster. `replan` is the command for a new plan.
 #[must_use]
-pub fn stale_text(differences: &[String], anew: &str, style: Style) -> String {
+pub fn stale_text(differences: &[String], replan: &str, style: Style) -> String {
     let mut page = Page::new(style);
-    page.text(0, Tone::Bad, "Refused: the saved plan was made for another state of the cluster.");
+    let headline = format!("the cluster has changed since the plan was saved, so it was not applied ({STALE})");
+    page.hanging(0, Tone::Bad, "Error:", &headline);
     page.blank();
     for difference in differences {
-        page.row(2, &[cell(Tone::Warn, "-", 2)], Tone::Plain, difference);
+        page.hanging(2, Tone::Warn, "~", difference);
     }
     page.blank();
-    let last = format!(
-        "{} since the plan was made. Nothing was changed. Make a new one: {anew}",
-        count(differences.len(), "difference", "differences")
-    );
-    page.text(0, Tone::Strong, &last);
-    page.finish() + &more_about([STALE], style)
+    write_details(&mut page, STALE);
+    page.hanging(2, Tone::Strong, "Fix:", &format!("make a new plan with {replan}"));
+    page.finish()
 }
 
-/// An error with a rule behind it, which `explain` knows.
+/// Renders an error that has a rule which `explain` knows.
 #[must_use]
 pub fn ruled_error_text(message: &str, todo: &[String], rule: &str, style: Style) -> String {
-    let mut page = Page::new(style);
-    page.text(2, Tone::Faint, &format!("More about it: quorate explain {rule}"));
-    error_text(message, todo, style) + &page.finish()
+    render_error(message, todo, Some(rule), style)
 }
 
-/// An error with what to do about it.
+/// Renders an error and its fixes.
 #[must_use]
 pub fn error_text(message: &str, todo: &[String], style: Style) -> String {
+    render_error(message, todo, None, style)
+}
+
+fn render_error(message: &str, fixes: &[String], rule: Option<&str>, style: Style) -> String {
     let mut page = Page::new(style);
     let mut lines = message.lines();
-    page.row(0, &[cell(Tone::Bad, "Error:", 7)], Tone::Plain, lines.next().unwrap_or("no message"));
+    page.hanging(0, Tone::Bad, "Error:", lines.next().unwrap_or("no message"));
     for line in lines {
         page.text(2, Tone::Plain, line);
     }
-    for what in todo {
-        page.row(2, &[cell(Tone::Strong, "do:", 4)], Tone::Plain, what);
+    if rule.is_some() || !fixes.is_empty() {
+        page.blank();
+    }
+    if let Some(rule) = rule {
+        write_details(&mut page, rule);
+    }
+    for fix in fixes {
+        page.hanging(2, Tone::Strong, "Fix:", fix);
     }
     page.finish()
 }

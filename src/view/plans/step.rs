@@ -1,4 +1,4 @@
-//! One step of a plan: what, on whom, why, what it waits for, what undoes it.
+//! One step of a plan in detail: what it does and why, its gates, and how it is undone.
 
 use std::collections::BTreeMap;
 
@@ -11,30 +11,30 @@ use crate::spec::model::Verify;
 use crate::units::escape::escape;
 use crate::units::{MemberName, Version};
 use crate::view::plans::phrases::{gates, joined, operation, undo, verb};
-use crate::view::plans::restore::{expected, laid};
+use crate::view::plans::restore::{expected, staging_rows};
 use crate::view::terminal::page::{Page, Tone, cell};
 use crate::view::terminal::words::{self, grouped, names, span};
 
-/// Where the number of a step stands.
+/// The column of a step's number.
 const INDENT: usize = 2;
 const NUMBER: usize = 4;
 const VERB: usize = 11;
-/// Labels of the rows below a step: their text stands below that of its head.
+/// Width of a row's label, so that its text lines up with the step's headline.
 const LABEL: usize = VERB;
-/// What is shown as it stands in a file begins further left: its lines are long, and never broken.
+/// File contents are indented less, because their lines are long and never wrapped.
 const FILE: usize = 8;
 
-/// A row below the head of a step.
+/// A row below the headline of a step.
 pub(in crate::view) struct Row {
     pub(in crate::view) label: &'static str,
     pub(in crate::view) text: String,
     tone: Tone,
 }
 
-/// Writes steps one after the other, and says of rows that an earlier member step has had word for word: as there.
+/// Writes steps in order. Rows that repeat those of the first member step become a reference to it.
 pub struct StepWriter<'a> {
     plan: &'a Plan,
-    /// The rows of the first step that changes a member, which later ones are compared with.
+    /// The rows of the first step that changes a member.
     first_member: Option<(StepId, Vec<Row>)>,
 }
 
@@ -61,7 +61,7 @@ impl<'a> StepWriter<'a> {
         }
         if let Some(change) = settings_of(&step.action) {
             page.text(INDENT + NUMBER, Tone::Faint, "settings");
-            // Not wrapped: it can be copied as it is.
+            // Not wrapped, so that it can be copied.
             change.diff().for_each(|line| page.verbatim(INDENT + NUMBER + FILE, diff_tone(&line), &line));
         }
         if self.first_member.is_none() && changes_a_member {
@@ -70,10 +70,10 @@ impl<'a> StepWriter<'a> {
     }
 }
 
-/// What of a member's files changes in a step.
+/// The changes that a step makes to a member's configuration files.
 pub(in crate::view) fn settings_of(action: &Action) -> Option<&SettingsChange> {
     match action {
-        // What was written by an earlier run is there only to go back.
+        // A change that an earlier run wrote is in the plan only so that it can be rolled back.
         Action::Member(member) => {
             member.settings.as_ref().filter(|_| member.operations.contains(&Operation::RewriteSettings))
         }
@@ -91,16 +91,16 @@ pub(in crate::view) fn diff_tone(line: &str) -> Tone {
     }
 }
 
-/// Rows that may stand for those of a later step. Why a step is taken and how long it takes is always said.
+/// Rows that a later step may refer to. A step's reason and estimate are always shown.
 const REPEATED: [&str; 4] = ["before", "does", "after", "undo"];
 
-/// Rows that are the same as those of an earlier step become one, where that is shorter.
+/// Replaces the rows that repeat those of an earlier step with one reference, if that is shorter.
 fn shortened(rows: Vec<Row>, id: StepId, first: &[Row]) -> Vec<Row> {
     let is_same = |row: &Row| {
         REPEATED.contains(&row.label) && first.iter().any(|other| other.label == row.label && other.text == row.text)
     };
     let labels: Vec<&str> = rows.iter().filter(|row| is_same(row)).map(|row| row.label).collect();
-    let text = format!("as step {}, word for word: {}", id.0, labels.join(", "));
+    let text = format!("as in step {}: {}", id.0, labels.join(", "));
     let saved: usize = rows.iter().filter(|row| is_same(row)).map(|row| row.text.len()).sum();
     if saved <= text.len() {
         return rows;
@@ -117,60 +117,61 @@ fn shortened(rows: Vec<Row>, id: StepId, first: &[Row]) -> Vec<Row> {
     out
 }
 
-/// By name; where it is all of many, by their number.
-fn whom<'a>(plan: &Plan, members: impl IntoIterator<Item = &'a MemberName>) -> String {
-    const MOST_NAMED: usize = 3;
-    let members: Vec<MemberName> = members.into_iter().cloned().collect();
+/// Lists members by name, or counts them if they are all the members of a large cluster.
+pub(super) fn member_list<'a>(plan: &Plan, members: impl IntoIterator<Item = &'a MemberName>) -> String {
+    const MAX_NAMED: usize = 3;
+    let mut members: Vec<MemberName> = members.into_iter().cloned().collect();
+    members.sort();
     let are_all = members.len() == plan.declared.members.len();
-    if are_all && members.len() > MOST_NAMED { format!("all {} members", members.len()) } else { names(&members) }
+    if are_all && members.len() > MAX_NAMED { format!("all {} members", members.len()) } else { names(&members) }
 }
 
-/// On whom, and what.
+/// The members that a step affects, and what it does.
 pub(in crate::view) fn headline(plan: &Plan, action: &Action) -> String {
     match action {
         Action::Preflight { version, members } if plan.kind == Kind::Rollback => {
-            format!(
-                "{}: each member's own options, read by the parser of etcd {version}, which is kept there",
-                whom(plan, members)
-            )
+            format!("{}: check each member's options with the saved etcd {version} binary", member_list(plan, members))
         }
         Action::Prepare { members } if plan.kind == Kind::Rollback => {
-            format!("{}: the binary that is kept there, checked, laid beside the one that runs", whom(plan, members))
+            format!("{}: verify the saved binary and stage it next to the running one", member_list(plan, members))
         }
         Action::Member(member) if plan.replacement().is_some() => {
-            format!("{}: alone, on {}", member.member, member.to)
+            format!("{}: on its own, on {}", member.member, member.to)
         }
         Action::Stage { version, members, folder, programs } => {
-            format!("{}: {} {version} into {folder}, beside what runs", whom(plan, members), words::listed(programs))
+            format!("{}: {} {version} into {folder}", member_list(plan, members), words::listed(programs))
         }
         Action::Preflight { version, members } => {
-            format!("{}: each member's own options, read by etcd {version}'s own parser", whom(plan, members))
+            format!(
+                "{}: check each member's options with the flag parser of etcd {version}",
+                member_list(plan, members)
+            )
         }
         Action::Prepare { members } if plan.kind == Kind::Downgrade => {
-            format!("{}: keep the binary that runs, lay that of {} beside it", whom(plan, members), plan.summary.to)
+            format!("{}: save the running binary and stage {} next to it", member_list(plan, members), plan.summary.to)
         }
         Action::Prepare { members } => {
-            format!("{}: keep the old binary, lay the new one beside it", whom(plan, members))
+            format!("{}: save the old binary and stage the new one next to it", member_list(plan, members))
         }
         Action::Backup(backup) => format!("from {}: {}", backup.member, backup_contents(backup)),
         Action::CompareData { moment } => match moment {
-            Moment::BeforeFirstStop => "all members: the same HashKV at one revision, before the first stop".to_owned(),
-            Moment::AtTheEnd => "all members: the same data, at the end".to_owned(),
+            Moment::BeforeFirstStop => "all members: compare HashKV at one revision, before the first stop".to_owned(),
+            Moment::AtTheEnd => "all members: compare their data at the end".to_owned(),
         },
         Action::RepairBinary(repair) => {
             let restart = if repair.is_down { "" } else { ", without a restart" };
             format!("{}: {} {} -> {}{restart}", repair.member, repair.path, repair.from, repair.to)
         }
         Action::FirstWrite(_) => format!(
-            "all members: the key {FIRST_KEY} is put through the v3 API, and deleted again; no other key changes, no \
+            "all members: write and delete the key {FIRST_KEY} through the v3 API; no other key changes, no \
              member restarts"
         ),
         Action::DeleteV2Keys { keys, others, .. } => {
             let others = others.iter().map(|other| format!(", {other}")).collect::<String>();
-            format!("all {} keys of the v2 API{others}, which the next minor does not have", grouped(*keys))
+            format!("all {} keys of the v2 API{others}, which the next minor version does not support", grouped(*keys))
         }
         Action::TakeRaftSnapshots(snapshots) => {
-            let (members, no_ops) = (whom(plan, snapshots.members.keys()), grouped(snapshots.no_ops));
+            let (members, no_ops) = (member_list(plan, snapshots.members.keys()), grouped(snapshots.no_ops));
             let work = match snapshots.accepted {
                 Some(_) if snapshots.no_ops == 0 => {
                     "check that the WAL still holds no rejected v2 entries, and clear it with raft no-ops if it does"
@@ -184,41 +185,36 @@ pub(in crate::view) fn headline(plan: &Plan, action: &Action) -> String {
             format!("{members}: {work}; no key changes, no member restarts")
         }
         Action::EnableDowngrade(order) => format!(
-            "all members: etcd is told to go down to {} (`downgrade validate`, `enable`); no member is stopped",
+            "all members: enable the downgrade to {} (`downgrade validate`, `enable`); no member is stopped",
             order.to
         ),
-        Action::CancelDowngrade(order) => format!(
-            "all members: etcd is told not to go down to {} any more (`downgrade cancel`); no member is stopped",
-            order.to
-        ),
+        Action::CancelDowngrade(order) => {
+            format!("all members: cancel the downgrade to {} (`downgrade cancel`); no member is stopped", order.to)
+        }
         Action::Member(member) => member_headline(member),
         Action::CreateMember(create) => format!("{}: a new member, etcd {}", create.member, create.spec.version),
         Action::StartTogether { members } => {
-            format!("{}: all at once, for none can be healthy alone", whom(plan, members))
+            format!("{}: all at once, because none has quorum alone", member_list(plan, members))
         }
         Action::ReadyData { members, .. } => {
-            format!("{}: a copy of each rollback point, beside the data directory", whom(plan, members.keys()))
+            format!("{}: a copy of each rollback point, next to the data directory", member_list(plan, members.keys()))
         }
         Action::LayRestored(restore) => {
             let all: Vec<MemberName> = restore.members.keys().cloned().collect();
-            format!("{}: the backup {}, beside each data directory", whom(plan, &all), restore.backup)
+            format!("{}: backup {}, next to each data directory", member_list(plan, &all), restore.backup)
         }
         Action::CompareRestored { backup } => format!("all members: {}", expected(backup)),
         Action::StopAll { members, timeout } => {
-            format!(
-                "{}: all at once, within {}; clients are not served from here on",
-                whom(plan, members),
-                span(*timeout)
-            )
+            format!("{}: all at once, within {}; downtime begins", member_list(plan, members), span(*timeout))
         }
         Action::MarkReplacement(replacement) => mark_headline(replacement),
         Action::ReplaceData(replace) if replace.from == replace.to => format!("{}, at {}", replace.member, replace.to),
         Action::ReplaceData(replace) => format!("{}: {} -> {}", replace.member, replace.from, replace.to),
         Action::EndReplacement { members, .. } => {
-            format!("{}: the notes beside the data directories", whom(plan, members.keys()))
+            format!("{}: remove the marker files", member_list(plan, members.keys()))
         }
         Action::Finish { version, minor } => {
-            format!("all members at {version}: complete when the cluster version is {minor} everywhere")
+            format!("all members at {version}: wait until every member reports cluster version {minor}")
         }
     }
 }
@@ -227,13 +223,13 @@ fn mark_headline(replacement: &Replacement) -> String {
     let all: Vec<MemberName> = replacement.members.keys().cloned().collect();
     match replacement.phase {
         ReplacementPhase::Replacing => {
-            format!("{}: a note beside every data directory: what takes its place, and in which order", names(&all))
+            format!("{}: write a marker file with the replacement data and the start order", names(&all))
         }
         ReplacementPhase::Starting => {
-            format!("{}: the note says that all are replaced: from here on they are started", names(&all))
+            format!("{}: record in the marker files that all data is replaced and members may start", names(&all))
         }
         ReplacementPhase::Joining => {
-            format!("{}: the note says that the first quorum has served", names(&all))
+            format!("{}: record in the marker files that the cluster has had quorum", names(&all))
         }
     }
 }
@@ -242,15 +238,15 @@ fn member_headline(member: &MemberAction) -> String {
     let role = match member.role {
         Role::Follower => "follower",
         Role::Leader => "leader",
-        Role::Down => "down now",
+        Role::Down => "down",
     };
     if member.only_starts() {
         format!("{}: {role}, on {}", member.member, member.to)
     } else if member.keeps_its_binary() {
-        let with = if member.settings.is_some() { " with other options" } else { "" };
-        format!("{}: {role}, restarted on {}{with}", member.member, member.to)
+        let with = if member.settings.is_some() { " with new options" } else { "" };
+        format!("{}: {role}, restart on {}{with}", member.member, member.to)
     } else if member.from == member.to {
-        format!("{}: {role}, the binary is {} already, only the process is not", member.member, member.to)
+        format!("{}: {role}, {} is installed but not running yet", member.member, member.to)
     } else {
         format!("{}: {role}, {} -> {}", member.member, member.from, member.to)
     }
@@ -263,10 +259,10 @@ fn backup_contents(backup: &BackupAction) -> String {
         format!("v2 copy of {}{size}", v2.data_dir)
     });
     let parts: Vec<String> = v3.into_iter().chain(v2).collect();
-    if parts.is_empty() { "no keys to save".to_owned() } else { parts.join(", and ") }
+    if parts.is_empty() { "no keys to save".to_owned() } else { parts.join(" and ") }
 }
 
-/// Everything below the head, in the order of doing.
+/// The rows below a step's headline, in the order of execution.
 pub(in crate::view) fn rows(plan: &Plan, step: &Step) -> Vec<Row> {
     let mut rows = Vec::new();
     let mut push = |label, text: String, tone| {
@@ -283,7 +279,7 @@ pub(in crate::view) fn rows(plan: &Plan, step: &Step) -> Vec<Row> {
     push("after", gates(&step.after, subject), Tone::Plain);
     let takes = format!("about {}", span(step.estimate));
     if step.undo == Undo::NothingToUndo && !matches!(step.action, Action::Member(_)) {
-        push("takes", format!("{takes}; changes nothing that runs"), Tone::Faint);
+        push("takes", format!("{takes}; does not affect running members"), Tone::Faint);
     } else {
         push("undo", undo(step), Tone::Plain);
         push("takes", takes, Tone::Faint);
@@ -291,7 +287,7 @@ pub(in crate::view) fn rows(plan: &Plan, step: &Step) -> Vec<Row> {
     rows
 }
 
-/// The one member that a step is about.
+/// The member that a step changes, if it changes exactly one.
 pub(in crate::view) fn subject(action: &Action) -> Option<&MemberName> {
     match action {
         Action::Member(member) => Some(&member.member),
@@ -333,18 +329,18 @@ fn details(plan: &Plan, action: &Action) -> Vec<(&'static str, String)> {
             vec![("does", joined(operations))]
         }
         Action::CreateMember(create) => created(create),
-        Action::LayRestored(action) => laid(action),
+        Action::LayRestored(action) => staging_rows(action),
         Action::ReplaceData(replace) => vec![("does", joined(replaced(replace)))],
-        Action::ReadyData { id, members } => vec![("does", joined(laid_ready(id.as_deref(), members)))],
+        Action::ReadyData { id, members } => vec![("does", joined(staged_copies(id.as_deref(), members)))],
         Action::DeleteV2Keys { through, .. } => vec![("through", through.to_string())],
-        Action::FirstWrite(write) => vec![("clears", write.hazard.clone()), ("within", span(write.within))],
+        Action::FirstWrite(write) => vec![("clears", write.hazard.clone()), ("timeout", span(write.within))],
         Action::TakeRaftSnapshots(snapshots) => {
-            vec![("clears", snapshots.hazard.clone()), ("within", span(snapshots.within))]
+            vec![("clears", snapshots.hazard.clone()), ("timeout", span(snapshots.within))]
         }
         Action::EnableDowngrade(order) | Action::CancelDowngrade(order) => {
             let fact = Some(order.fact.clone()).filter(|fact| !fact.is_empty());
-            let fact = fact.map(|fact| ("fact", format!("quorate explain {fact}")));
-            fact.into_iter().chain([("within", span(order.within))]).collect()
+            let fact = fact.map(|fact| ("details", format!("quorate explain {fact}")));
+            fact.into_iter().chain([("timeout", span(order.within))]).collect()
         }
         Action::Preflight { .. }
         | Action::Prepare { .. }
@@ -359,29 +355,29 @@ fn details(plan: &Plan, action: &Action) -> Vec<(&'static str, String)> {
     }
 }
 
-/// The id of the run that a plan begins is not known yet.
-const ID_OF_THIS_RUN: &str = "RUN";
+/// Placeholder for the run ID, which is not known at plan time.
+pub(super) const RUN_ID_PLACEHOLDER: &str = "RUN";
 
 fn replaced(replace: &ReplaceAction) -> Vec<String> {
     let MemberReplacement { data_dir, wal_dir, binary, .. } = &replace.replacement;
-    let id = replace.id.as_deref().unwrap_or(ID_OF_THIS_RUN);
+    let id = replace.id.as_deref().unwrap_or(RUN_ID_PLACEHOLDER);
     let mut parts: Vec<String> = [Some(data_dir), wal_dir.as_ref()]
         .into_iter()
         .flatten()
-        .map(|dir| format!("move {dir} aside to {dir}.quorate-replaced-{id}, and {dir}.quorate-in-{id} in its place"))
+        .map(|dir| format!("move {dir} to {dir}.quorate-replaced-{id} and replace it with {dir}.quorate-in-{id}"))
         .collect();
     parts.extend(
         binary
             .as_ref()
-            .map(|binary| format!("put {} at {} (sha256 {})", replace.to, binary.path, binary.new_sha256.short())),
+            .map(|binary| format!("install {} at {} (sha256 {})", replace.to, binary.path, binary.new_sha256.short())),
     );
     let files = replace.replacement.settings.iter().flat_map(|change| &change.files);
-    parts.extend(files.map(|file| format!("put {} back as it was, as shown below", file.path)));
+    parts.extend(files.map(|file| format!("revert {} as shown below", file.path)));
     parts
 }
 
-fn laid_ready(id: Option<&str>, members: &BTreeMap<MemberName, MemberReplacement>) -> Vec<String> {
-    let id = id.unwrap_or(ID_OF_THIS_RUN);
+fn staged_copies(id: Option<&str>, members: &BTreeMap<MemberName, MemberReplacement>) -> Vec<String> {
+    let id = id.unwrap_or(RUN_ID_PLACEHOLDER);
     let copy = |(name, member): (&MemberName, &MemberReplacement)| {
         let from = member.copy_of.as_ref()?;
         Some(format!("{name}: {} to {}.quorate-in-{id}", from.data, member.data_dir))
@@ -391,12 +387,12 @@ fn laid_ready(id: Option<&str>, members: &BTreeMap<MemberName, MemberReplacement
 
 fn release(pin: &ReleasePin) -> String {
     let archive = pin.archive_sha256.map(|sha| format!(", archive sha256 {}", sha.short()));
-    let archive = archive.unwrap_or_else(|| ", a folder,".to_owned());
+    let archive = archive.unwrap_or_else(|| ", a directory".to_owned());
     let binaries = pin.binaries.iter().map(|(name, file)| format!("{name} {} ({})", file.sha256.short(), file.size));
     let checked = match pin.checked.as_str() {
-        "pinned" => "as pinned in the spec",
-        "sums" => "as in its SHA256SUMS",
-        _ => "known by nobody else",
+        "pinned" => "(pinned in the spec)",
+        "sums" => "(matches SHA256SUMS)",
+        _ => "(unverified)",
     };
     format!("{}, {}{archive} {checked}; sha256 of {}", pin.source, pin.arch, listed(binaries))
 }
@@ -408,38 +404,36 @@ fn listed(items: impl Iterator<Item = String>) -> String {
 fn backup_check(backup: &BackupAction) -> String {
     let by_hash_kv = backup.v3.as_ref().is_some_and(|v3| v3.compare_by_hash_kv);
     match (backup.verify, &backup.v3, by_hash_kv) {
-        (Verify::Hash, Some(_), _) => {
-            "by the hash that etcd sends along; no trial restore (verify = \"hash\")".to_owned()
-        }
-        (Verify::Hash, None, _) => "by digest of what was copied; no trial restore (verify = \"hash\")".to_owned(),
+        (Verify::Hash, Some(_), _) => "the checksum that etcd sends; no test restore (verify = \"hash\")".to_owned(),
+        (Verify::Hash, None, _) => "the checksum of the copy; no test restore (verify = \"hash\")".to_owned(),
         (Verify::Restore, Some(_), true) => {
-            "hash, then a trial restore in a scratch place whose HashKV equals the live cluster's".to_owned()
+            "checksum, then a test restore whose HashKV must match the live cluster".to_owned()
         }
         (Verify::Restore, _, _) => {
-            "hash, then a trial restore in a scratch place whose keys all equal the live cluster's".to_owned()
+            "checksum, then a test restore whose keys must all match the live cluster".to_owned()
         }
     }
 }
 
 fn tools(version: &Version) -> String {
-    format!("those of etcd {version}")
+    format!("from etcd {version}")
 }
 
 fn created(create: &CreateAction) -> Vec<(&'static str, String)> {
     let user = create.user.as_ref().map(|user| format!(", as user {user}")).unwrap_or_default();
     vec![
         ("binary", format!("{} from {}{user}", create.binary_path, create.staged_dir)),
-        ("data", format!("{}: must not exist or be empty", create.data_dir)),
+        ("data", format!("{}: must be empty or absent", create.data_dir)),
     ]
 }
 
-/// The arguments one a line, and the unit file as it will be written.
+/// Writes the arguments, one on each line, and the unit file.
 fn write_created_files(page: &mut Page, create: &CreateAction) {
     let indent = INDENT + NUMBER;
     if !create.args.is_empty() {
         page.text(indent, Tone::Faint, "arguments");
         for arg in &create.args {
-            // Not wrapped: it can be copied as it is.
+            // Not wrapped, so that it can be copied.
             page.verbatim(indent + FILE, Tone::Plain, &escape(arg));
         }
     }

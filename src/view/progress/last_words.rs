@@ -1,4 +1,4 @@
-//! What is said when a run ends at once, by a second signal: in which state each member was left, as far as it is known.
+//! The message after a second signal aborts a run: the last known state of each member.
 
 use std::collections::BTreeMap;
 
@@ -11,25 +11,25 @@ use crate::view::plans::phrases::{effect, title};
 use crate::view::plans::refusal::error_text;
 use crate::view::terminal::page::Style;
 
-const UNTOUCHED: &str = "not stopped by this run";
+const UNTOUCHED: &str = "was not stopped by this run";
 const STOPPING: &str = "was being stopped";
 const DOWN: &str = "is down: it was stopped";
 const STARTING: &str = "was being started";
-const STARTED: &str = "was started, and not seen to serve yet";
-const NOT_UP: &str = "is down: it did not come up";
-const SERVES: &str = "serves: its step is done";
-const ANOTHER: &str = "runs another binary than was planned for, and was left as it is";
-const GOING_BACK: &str = "was being put back on its old binary";
-const BACK: &str = "was put back on its old binary, and not seen to serve yet";
-const SERVES_AGAIN: &str = "serves on its old binary again";
+const STARTED: &str = "was started, but is not known to be healthy yet";
+const START_FAILED: &str = "is down: it failed to start";
+const DONE: &str = "is up: its step is done";
+const UNEXPECTED_BINARY: &str = "runs a binary that the plan did not expect, and was left unchanged";
+const ROLLING_BACK: &str = "was being rolled back to its old binary";
+const ROLLED_BACK: &str = "was rolled back to its old binary, but is not known to be healthy yet";
+const UNDONE: &str = "is up again on its old binary";
 
-/// Follows a run, to be asked when it is given up.
+/// Tracks a run so that it can be described if it is aborted.
 pub struct LastWords {
     plan: Plan,
     again: Again,
     run: Option<String>,
     members: BTreeMap<MemberName, &'static str>,
-    /// An effect that was begun, and whose outcome is not known.
+    /// The effect that has started and has no outcome yet.
     begun: Option<String>,
 }
 
@@ -47,18 +47,18 @@ impl LastWords {
             Entry::Intent { step, effect: begun } => {
                 let action = self.plan.step(*step).map(|step| &step.action);
                 let (member, what) = effect(begun, action);
-                let whom = member.map_or_else(|| action.map(title).unwrap_or_default(), ToString::to_string);
-                self.begun = Some(format!("{whom}: {what}"));
+                let subject = member.map_or_else(|| action.map(title).unwrap_or_default(), ToString::to_string);
+                self.begun = Some(format!("{subject}: {what}"));
                 let members = touched(begun, action);
-                self.note(members, state_when_begun(begun));
+                self.set_state(members, state_when_begun(begun));
             }
             Entry::Outcome { step, effect, result, .. } => {
                 self.begun = None;
                 let members = touched(effect, self.plan.step(*step).map(|step| &step.action));
-                self.note(members, state_after(effect, result));
+                self.set_state(members, state_after(effect, result));
             }
-            Entry::StepDone { step, .. } => self.note_step(*step, SERVES),
-            Entry::StepUndone { step, .. } => self.note_step(*step, SERVES_AGAIN),
+            Entry::StepDone { step, .. } => self.set_step_state(*step, DONE),
+            Entry::StepUndone { step, .. } => self.set_step_state(*step, UNDONE),
             Entry::ReadyFor { .. }
             | Entry::GateFailed { .. }
             | Entry::StopRequested { .. }
@@ -70,33 +70,32 @@ impl LastWords {
         }
     }
 
-    fn note_step(&mut self, step: crate::plan::model::StepId, state: &'static str) {
+    fn set_step_state(&mut self, step: crate::plan::model::StepId, state: &'static str) {
         if let Some(Action::Member(action)) = self.plan.step(step).map(|step| &step.action) {
             self.members.insert(action.member.clone(), state);
         }
     }
 
-    fn note(&mut self, members: Vec<MemberName>, state: Option<&'static str>) {
+    fn set_state(&mut self, members: Vec<MemberName>, state: Option<&'static str>) {
         let Some(state) = state else { return };
         for member in members {
             self.members.insert(member, state);
         }
     }
 
-    /// What a person has to know now.
+    /// Renders the state in which the run leaves the members.
     #[must_use]
     pub fn text(&self, signal: &str, style: Style) -> String {
-        let mut message = format!("stopped at once, by a second {signal}");
+        let mut message = format!("aborted by a second {signal}");
         if let Some(begun) = &self.begun {
-            message.push_str(&format!("\nbegun, and not known how it ended: {begun}"));
+            message.push_str(&format!("\nin progress, outcome unknown: {begun}"));
         }
         for (member, state) in &self.members {
             message.push_str(&format!("\n{member} {state}"));
         }
-        let mut todo =
-            vec![format!("{}: it looks at what is there, brings up what is down, and goes on", self.again.in_words())];
+        let mut todo = vec![format!("run {} to start any stopped member and continue", self.again.in_words())];
         if let Some(run) = &self.run {
-            todo.push(self.again.told_in(&format!("`quorate runs show {run}` tells what was done until then")));
+            todo.push(self.again.told_in(&format!("`quorate runs show {run}` shows what was done")));
         }
         error_text(&message, &todo, style)
     }
@@ -116,7 +115,7 @@ fn state_when_begun(effect: &Effect) -> Option<&'static str> {
     match effect {
         Effect::Operate { operation: Operation::Stop { .. }, .. } | Effect::StopAll => Some(STOPPING),
         Effect::Operate { operation: Operation::Start { .. }, .. } | Effect::StartTogether => Some(STARTING),
-        Effect::PutBack { .. } => Some(GOING_BACK),
+        Effect::PutBack { .. } => Some(ROLLING_BACK),
         _ => None,
     }
 }
@@ -124,7 +123,7 @@ fn state_when_begun(effect: &Effect) -> Option<&'static str> {
 fn state_after(effect: &Effect, result: &EffectResult) -> Option<&'static str> {
     let failed = matches!(result, EffectResult::Failed { .. });
     if let (Effect::Operate { .. } | Effect::PutBack { .. }, EffectResult::Refused { .. }) = (effect, result) {
-        return Some(ANOTHER);
+        return Some(UNEXPECTED_BINARY);
     }
     match effect {
         Effect::Operate { operation: Operation::Stop { .. }, .. }
@@ -132,12 +131,12 @@ fn state_after(effect: &Effect, result: &EffectResult) -> Option<&'static str> {
         {
             Some(UNTOUCHED)
         }
-        // One that would not stop may run still.
+        // A member that failed to stop may still be running.
         Effect::Operate { operation: Operation::Stop { .. }, .. } | Effect::StopAll => (!failed).then_some(DOWN),
         Effect::Operate { operation: Operation::Start { .. }, .. } | Effect::StartTogether => {
-            Some(if failed { NOT_UP } else { STARTED })
+            Some(if failed { START_FAILED } else { STARTED })
         }
-        Effect::PutBack { .. } => Some(if failed { NOT_UP } else { BACK }),
+        Effect::PutBack { .. } => Some(if failed { START_FAILED } else { ROLLED_BACK }),
         _ => None,
     }
 }
@@ -150,25 +149,25 @@ mod tests {
     use crate::view::testing::fixtures::upgrade;
 
     #[test]
-    fn each_member_is_told_in_the_state_it_was_left_in() {
+    fn an_aborted_run_reports_the_state_of_each_member() {
         let plan = upgrade();
         let steps: Vec<&Step> = plan.steps().filter(|step| matches!(step.action, Action::Member(_))).collect();
         let again =
             Again { words: ["quorate", "apply", "-var", "a=1"].map(str::to_owned).to_vec(), untold: Vec::new() };
         let mut words = LastWords::new(&plan, again);
-        let mut tell = |entry| {
+        let mut record = |entry| {
             let at = "2026-01-02T03:04:05.678Z".to_owned();
             words.add(&Event::Journal(Line { format: JOURNAL_FORMAT, seq: 1, at, entry }));
         };
-        tell(Entry::StepDone { step: steps[0].id, leader: None, waited_ms: 0 });
+        record(Entry::StepDone { step: steps[0].id, leader: None, waited_ms: 0 });
         let done = || EffectResult::Done { detail: Detail::Nothing };
         for effect in crate::execute::engine::effects(steps[1]) {
             let is_swap = matches!(effect, Effect::Operate { operation: Operation::SwapBinary, .. });
-            tell(Entry::Intent { step: steps[1].id, effect: effect.clone() });
+            record(Entry::Intent { step: steps[1].id, effect: effect.clone() });
             if is_swap {
                 break;
             }
-            tell(Entry::Outcome { step: steps[1].id, effect, result: done(), took_ms: 1 });
+            record(Entry::Outcome { step: steps[1].id, effect, result: done(), took_ms: 1 });
         }
         let text = words.text("SIGINT", Style::plain(100));
         let member = |step: &Step| match &step.action {
@@ -177,11 +176,11 @@ mod tests {
         };
         let [first, second, third] = [member(steps[0]), member(steps[1]), member(steps[2])];
         for line in [
-            "stopped at once, by a second SIGINT".to_owned(),
-            format!("begun, and not known how it ended: {second}: put the new binary"),
-            format!("{first} serves: its step is done"),
+            "aborted by a second SIGINT".to_owned(),
+            format!("in progress, outcome unknown: {second}: install the new binary"),
+            format!("{first} is up: its step is done"),
             format!("{second} is down: it was stopped"),
-            format!("{third} not stopped by this run"),
+            format!("{third} was not stopped by this run"),
             "`quorate apply -var a=1`".to_owned(),
         ] {
             assert!(text.contains(&line), "{line} is not in: {text}");

@@ -1,6 +1,6 @@
-//! Live lines on a terminal: one for each place where something goes on, below the lines that have been said.
+//! The live view: one redrawn line for each activity and each member, below the finished lines.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -10,7 +10,7 @@ use indicatif::{MultiProgress, ProgressBar, ProgressDrawTarget, ProgressStyle};
 use crate::execute::event::MemberStrip;
 use crate::units::MemberName;
 use crate::units::escape::escape;
-use crate::view::progress::availability::{Climbed, Expected, legend, short_name, strip_line, time_line};
+use crate::view::progress::availability::{Climbed, Expected, member_line, short_name, time_line};
 use crate::view::progress::members::MemberState;
 use crate::view::progress::narrate::{Place, Utterance};
 use crate::view::terminal::area::{Area, Size};
@@ -18,35 +18,35 @@ use crate::view::terminal::canvas::{BAR, Canvas};
 use crate::view::terminal::output::Output;
 use crate::view::terminal::page::{NARROWEST, Style, WIDEST, paint};
 
-/// What changed is drawn so often: enough to look alive, cheap over a slow link.
+/// The redraw interval: short enough to look alive, and cheap over a slow link.
 const REDRAW: Duration = Duration::from_millis(125);
-/// Redraws until the spinner turns.
-const TURN: usize = 2;
-/// ASCII: every terminal has these. The last one is for what is done, which is not shown.
+/// The spinner advances once in this many redraws.
+const REDRAWS_PER_TURN: usize = 2;
+/// ASCII, so that every terminal can show it. The last character is the finished state, which is never drawn.
 const SPINNER: &str = "-\\|/-";
-/// More places than this at once, and more members, are not drawn each.
-const MOST_LINES: usize = 12;
-/// Columns for the names of members beside their strips.
-const WIDEST_NAME: usize = 24;
+/// At most this many activities, and this many members, are drawn.
+const MAX_LINES: usize = 12;
+/// Longer member names are shortened.
+const MAX_NAME_WIDTH: usize = 24;
 
 pub struct Live {
-    drawn: Arc<Mutex<Drawn>>,
+    drawn: Arc<Mutex<Display>>,
 }
 
 impl Live {
-    /// Draws until it is dropped or cleared, also while nobody tells it anything.
+    /// Redraws on a background thread until it is dropped or cleared.
     pub(crate) fn on_stdout(style: Style, output: Output, expected: Option<Expected>) -> Self {
         let live = Self::on(style, output, Box::new(Size::of_stdout));
         live.drawn().expected = expected.map(|expected| (Instant::now(), expected));
         let drawn = Arc::downgrade(&live.drawn);
-        // Where there can be no thread, what goes on is drawn only with what is said; the work goes on.
+        // If the thread cannot start, the view is redrawn only when a line is printed. The run is not affected.
         let _ = thread::Builder::new().name("live lines".to_owned()).spawn(move || redraw(&drawn));
         live
     }
 
     fn on(style: Style, output: Output, size: Box<dyn Fn() -> Size + Send>) -> Self {
         let canvas = Canvas::default();
-        let drawn = Drawn {
+        let drawn = Display {
             style,
             output,
             size,
@@ -54,7 +54,7 @@ impl Live {
             screen: MultiProgress::with_draw_target(ProgressDrawTarget::term_like(Box::new(canvas.clone()))),
             canvas,
             places: BTreeMap::new(),
-            strips: Vec::new(),
+            responses: Vec::new(),
             states: BTreeMap::new(),
             expected: None,
             redraws: 0,
@@ -63,15 +63,15 @@ impl Live {
         Self { drawn: Arc::new(Mutex::new(drawn)) }
     }
 
-    /// What is done is a rung of a climb, after these.
+    /// Marks the run as a rung of a multi-version upgrade that has completed `climbed` so far.
     pub fn goes_on_after(&self, climbed: Climbed) {
         if let Some((_, expected)) = &mut self.drawn().expected {
             expected.before = climbed;
         }
     }
 
-    fn drawn(&self) -> MutexGuard<'_, Drawn> {
-        // What is drawn next after a panic may look odd, no more.
+    fn drawn(&self) -> MutexGuard<'_, Display> {
+        // After a panic, the worst result is an odd frame.
         self.drawn.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -79,7 +79,7 @@ impl Live {
         let mut drawn = self.drawn();
         match utterance {
             Utterance::Said { tone, text, below } => {
-                // A long line is the terminal's to break: so it is copied as one, and follows the width.
+                // The terminal wraps long lines, so that they copy as one line and reflow on resize.
                 let mut lines = paint(drawn.style.color, *tone, &escape(text));
                 for line in below {
                     lines.push_str("\n      ");
@@ -96,45 +96,45 @@ impl Live {
         }
     }
 
-    /// How each member answered in the last seconds; of no member: no longer.
-    pub fn show_strips(&self, members: &[MemberStrip]) {
+    /// Shows how each member responds to the availability probe. An empty list removes that.
+    pub fn show_responses(&self, members: &[MemberStrip]) {
         let mut drawn = self.drawn();
-        drawn.strips = members.to_vec();
+        drawn.responses = members.to_vec();
         drawn.is_current = false;
     }
 
-    /// Each member in a few words.
+    /// Shows each member's state.
     pub fn show_states(&self, states: &BTreeMap<MemberName, MemberState>) {
         let mut drawn = self.drawn();
         drawn.states = states.clone();
         drawn.is_current = false;
     }
 
-    /// Nothing goes on any more. What was said stays.
+    /// Removes the live lines. Finished lines stay.
     pub fn clear(&self) {
         let mut drawn = self.drawn();
         drawn.remove(|_| true);
-        drawn.strips.clear();
+        drawn.responses.clear();
         drawn.states.clear();
         drawn.expected = None;
         drawn.draw("");
     }
 
-    /// For the terminal as wide as it is now.
+    /// The style for the terminal's current width.
     pub fn style(&self) -> Style {
         let drawn = self.drawn();
         drawn.style_for((drawn.size)())
     }
 }
 
-/// Also where a run ends by an error, or a panic.
+/// Clears the live lines after an error or a panic too.
 impl Drop for Live {
     fn drop(&mut self) {
         self.clear();
     }
 }
 
-fn redraw(drawn: &Weak<Mutex<Drawn>>) {
+fn redraw(drawn: &Weak<Mutex<Display>>) {
     loop {
         thread::sleep(REDRAW);
         let Some(drawn) = drawn.upgrade() else { return };
@@ -146,26 +146,26 @@ fn is_part_of(place: &Place, over: &Place) -> bool {
     place.step == over.step && (over.member.is_none() || place.member == over.member)
 }
 
-struct Drawn {
+struct Display {
     style: Style,
-    /// Silent where the terminal is gone: the work goes on.
+    /// Discards output once the terminal is gone, so that the run continues.
     output: Output,
     size: Box<dyn Fn() -> Size + Send>,
     area: Area,
-    /// Draws what goes on, on the canvas.
+    /// Draws the activities on `canvas`.
     screen: MultiProgress,
     canvas: Canvas,
     places: BTreeMap<Place, ProgressBar>,
-    strips: Vec<MemberStrip>,
+    responses: Vec<MemberStrip>,
     states: BTreeMap<MemberName, MemberState>,
-    /// When the run began, and how long that and what follows was thought to take.
+    /// When the run began, and its estimates.
     expected: Option<(Instant, Expected)>,
     redraws: usize,
-    /// What is on the terminal says all that is known.
+    /// The terminal shows the latest state.
     is_current: bool,
 }
 
-impl Drawn {
+impl Display {
     fn show(&mut self, place: &Place, text: String) {
         let before = self.places.range(..place).count();
         let screen = &self.screen;
@@ -191,11 +191,12 @@ impl Drawn {
         self.is_current = false;
     }
 
-    /// Draws what changed: what goes on, the spinner, or the size of the terminal.
+    /// Redraws if the state, the spinner or the terminal's size has changed.
     fn tick(&mut self) {
         self.redraws = self.redraws.wrapping_add(1);
-        // A clock goes on where nothing else does.
-        let turns = (!self.places.is_empty() || self.expected.is_some()) && self.redraws.is_multiple_of(TURN);
+        // The elapsed time changes even without any activity.
+        let turns =
+            (!self.places.is_empty() || self.expected.is_some()) && self.redraws.is_multiple_of(REDRAWS_PER_TURN);
         if turns {
             self.places.values().for_each(ProgressBar::tick);
         }
@@ -204,10 +205,10 @@ impl Drawn {
         }
     }
 
-    fn draw(&mut self, said: &str) {
+    fn draw(&mut self, finished: &str) {
         let size = (self.size)();
         let rows = self.rows(self.style_for(size));
-        let frame = self.area.frame(said, &rows, size);
+        let frame = self.area.frame(finished, &rows, size);
         if !frame.is_empty() {
             self.output.write(&frame);
         }
@@ -218,37 +219,36 @@ impl Drawn {
         Style { width: size.columns.clamp(NARROWEST, WIDEST), ..self.style }
     }
 
-    /// What goes on and for how long, then what the letters of the strips mean, and one for each member.
+    /// The activities, the elapsed time, and one row for each member.
     fn rows(&self, style: Style) -> Vec<String> {
-        let room = (self.size)().columns.saturating_sub(1);
+        let available = (self.size)().columns.saturating_sub(1);
         let mut rows: Vec<String> =
-            self.canvas.rows().into_iter().take(MOST_LINES).flat_map(|row| in_two(row, room)).collect();
+            self.canvas.rows().into_iter().take(MAX_LINES).flat_map(|row| wrap_once(row, available)).collect();
         if let Some((began, expected)) = &self.expected {
             rows.push(format!("  {}", time_line(began.elapsed(), expected, style)));
         }
-        let shown = &self.strips[..self.strips.len().min(MOST_LINES)];
-        // What is done to a member has to be readable beside its name.
-        let widest = WIDEST_NAME.min(style.width / 3);
-        if shown.is_empty() {
-            let alone = self.states.iter().take(MOST_LINES);
-            rows.extend(alone.map(|(member, state)| format!("  {}  {}", short_name(member, widest), state.text)));
-            return rows;
-        }
-        rows.push(format!("  {}", legend(style)));
-        let widest = shown.iter().map(|one| short_name(&one.member, widest).chars().count()).max().unwrap_or_default();
-        let state = |one: &MemberStrip| self.states.get(&one.member).cloned().unwrap_or_default();
-        rows.extend(shown.iter().map(|one| format!("  {}", strip_line(one, widest, &state(one), style))));
+        let probe = |member: &MemberName| self.responses.iter().find(|probe| probe.member == *member);
+        let members: BTreeSet<&MemberName> =
+            self.states.keys().chain(self.responses.iter().map(|probe| &probe.member)).collect();
+        let max_width = MAX_NAME_WIDTH.min(style.width / 3);
+        let names: Vec<(&MemberName, String)> =
+            members.into_iter().take(MAX_LINES).map(|member| (member, short_name(member, max_width))).collect();
+        let width = names.iter().map(|(_, name)| name.chars().count()).max().unwrap_or_default();
+        rows.extend(names.iter().map(|(member, name)| {
+            let state = self.states.get(*member).cloned().unwrap_or_default();
+            format!("  {}", member_line(&format!("{name:<width$}"), &state, probe(member), style))
+        }));
         rows
     }
 }
 
-/// A row that is too long for the terminal goes on in a second one: what is waited for may stand at its end.
-fn in_two(row: String, room: usize) -> Vec<String> {
+/// Continues a long row on a second one, because the reason for a wait is at its end.
+fn wrap_once(row: String, available: usize) -> Vec<String> {
     const INDENT: &str = "    ";
-    if console::measure_text_width(&row) <= room {
+    if console::measure_text_width(&row) <= available {
         return vec![row];
     }
-    let fits = |end: &usize| console::measure_text_width(&row[..*end]) <= room;
+    let fits = |end: &usize| console::measure_text_width(&row[..*end]) <= available;
     let spaces = row.match_indices(' ').map(|(at, _)| at).take_while(fits);
     match spaces.last().filter(|at| *at > INDENT.len()) {
         Some(at) => vec![row[..at].to_owned(), format!("{INDENT}{}", &row[at + 1..])],
@@ -276,7 +276,7 @@ mod tests {
 
     const USUAL: Size = Size { columns: 80, rows: 24 };
 
-    /// A terminal that can be looked at, resized, and taken away.
+    /// A fake terminal that can be read, resized and disconnected.
     #[derive(Clone)]
     struct Terminal(Arc<Mutex<(Screen, Option<Size>)>>);
 
@@ -301,7 +301,7 @@ mod tests {
             terminal.1 = Some(size);
         }
 
-        fn take_away(&self) {
+        fn disconnect(&self) {
             self.0.lock().unwrap().1 = None;
         }
     }
@@ -345,20 +345,20 @@ mod tests {
     }
 
     #[test]
-    fn what_was_said_stays_and_is_escaped() {
+    fn finished_lines_stay_and_are_escaped() {
         let terminal = Terminal::new(Size { columns: 1000, rows: 10 });
         show_all(&terminal.live(), runs::failed());
         let text = terminal.text();
-        assert!(text.contains("[4/7] member m1: done, after a wait of 11 s"), "{text}");
+        assert!(text.contains("[4/7] upgrade m1: done after waiting 11 s"), "{text}");
         assert!(text.contains("[5/7] m3: start failed after 400 ms: etcd exited with status 2"), "{text}");
         assert!(text.contains("\\u{1b}[2J\\u{1b}[1;31mall is well\\u{202e}\\u{7}"), "{text}");
-        // No spinner is left of what went on.
+        // No spinner is left behind.
         let live = |line: &&str| SPINNER.chars().any(|spinner| line.starts_with(&format!("{spinner} ")));
         assert_eq!(text.lines().find(live), None, "{text}");
     }
 
     #[test]
-    fn nothing_is_left_of_what_went_on() {
+    fn ended_activities_disappear() {
         let terminal = Terminal::new(USUAL);
         let live = terminal.live();
         for member in ["m1", "m2", "m3"] {
@@ -375,7 +375,7 @@ mod tests {
     }
 
     #[test]
-    fn the_spinner_turns_while_nobody_tells_anything() {
+    fn the_spinner_turns_without_events() {
         let terminal = Terminal::new(USUAL);
         let live = terminal.live();
         live.show(&doing(None, "waits"));
@@ -387,50 +387,48 @@ mod tests {
         assert_eq!(seen, "-\\\\||//-");
     }
 
-    fn strips(letters: &str) -> Vec<MemberStrip> {
-        let strip = |member: &str| MemberStrip {
+    fn responses() -> Vec<MemberStrip> {
+        let response = |member: &str| MemberStrip {
             member: crate::plan::testing::name(member),
-            letters: letters.to_owned(),
+            letters: String::new(),
             cell_ms: 500,
             took_ms: Some(3),
             silent_ms: Some(10),
         };
-        ["m1", "m2", "m3"].map(strip).to_vec()
+        ["m1", "m2", "m3"].map(response).to_vec()
     }
 
     #[test]
-    fn strips_stand_below_what_goes_on_and_go_when_it_is_over() {
+    fn members_are_listed_below_the_activities_until_the_probe_ends() {
         let terminal = Terminal::new(USUAL);
         let live = terminal.live();
-        live.show_strips(&strips("....xx.."));
-        live.show(&doing(None, "waits for m1"));
-        live.show_strips(&strips("...xx..o"));
+        live.show_responses(&responses());
+        live.show(&doing(None, "waiting for m1"));
         tick(&live);
-        let text = terminal.text();
-        let at = |what: &str| text.find(what).unwrap_or_else(|| panic!("{what}: {text}"));
-        assert!(at("waits for m1") < at(". answered"), "{text}");
-        assert!(at(". answered") < at("...xx..o 3 ms"), "{text}");
-        assert_eq!(text.lines().count(), 6, "{text}");
+        let rows = || -> Vec<String> {
+            terminal.text().lines().skip(1).map(|row| row.split_whitespace().collect::<Vec<_>>().join(" ")).collect()
+        };
+        assert_eq!(rows(), ["- waiting for m1", "m1 responds in 3 ms", "m2 responds in 3 ms", "m3 responds in 3 ms"]);
         live.show(&Utterance::Over(place(None)));
         tick(&live);
-        assert!(terminal.text().trim_start().starts_with(". answered"), "{}", terminal.text());
-        live.show_strips(&[]);
+        assert_eq!(rows().len(), 3);
+        live.show_responses(&[]);
         tick(&live);
         assert_eq!(terminal.text(), "");
     }
 
     #[test]
-    fn strips_follow_the_width_of_the_terminal() {
+    fn member_lines_follow_the_width_of_the_terminal() {
         let terminal = Terminal::new(USUAL);
         let live = terminal.live();
-        live.show_strips(&strips(&".x".repeat(30)));
+        live.show_responses(&responses());
+        live.show_states(&responses().into_iter().map(|probe| (probe.member, "stopping".to_owned().into())).collect());
         tick(&live);
-        for (columns, letters) in [(40, 12), (120, 60), (60, 32)] {
+        for (columns, end) in [(40, "  m3  stopping"), (120, "responds in 3 ms"), (50, "  m3  stopping")] {
             terminal.resize(Size { columns, rows: 24 });
             tick(&live);
-            let strip = format!("  m3 {} 3 ms", &".x".repeat(30)[60 - letters..]);
-            assert_eq!(terminal.text().lines().count(), 5, "{}", terminal.text());
-            assert_eq!(terminal.text().lines().next_back(), Some(strip.as_str()));
+            assert_eq!(terminal.text().lines().count(), 4, "{}", terminal.text());
+            assert!(terminal.text().ends_with(end), "{}", terminal.text());
             assert_eq!(live.style().width, columns);
         }
     }
@@ -450,7 +448,7 @@ mod tests {
     #[test]
     fn a_terminal_that_is_gone_does_not_stop_the_work() {
         let terminal = Terminal::new(USUAL);
-        terminal.take_away();
+        terminal.disconnect();
         let live = terminal.live();
         show_all(&live, runs::good());
         live.show(&Utterance::Said { tone: Tone::Plain, text: "still here".to_owned(), below: Vec::new() });

@@ -1,4 +1,4 @@
-//! Each member while a run goes on, in a few words: what it runs, or what is being done to it.
+//! Each member's state during a run, in a few words.
 
 use std::collections::BTreeMap;
 
@@ -36,7 +36,7 @@ fn running(text: String) -> MemberState {
     MemberState { text, activity: Activity::Running }
 }
 
-/// Follows a run.
+/// Tracks the members' states through the events of a run.
 pub struct Members {
     actions: BTreeMap<StepId, Action>,
     to: Version,
@@ -48,7 +48,7 @@ impl Members {
         let state = |name: &MemberName| match plan.basis.members.get(name).and_then(|seen| seen.server_version.as_ref())
         {
             Some(version) => running(format!("runs {version}")),
-            None => "does not run".to_owned().into(),
+            None => "not running".to_owned().into(),
         };
         Self {
             actions: plan.steps().map(|step| (step.id, step.action.clone())).collect(),
@@ -57,16 +57,16 @@ impl Members {
         }
     }
 
-    /// All members, where this event changed anything of them.
-    pub fn tell(&mut self, event: &Event) -> Option<&BTreeMap<MemberName, MemberState>> {
+    /// Returns all states if the event may have changed any.
+    pub fn update(&mut self, event: &Event) -> Option<&BTreeMap<MemberName, MemberState>> {
         let line = match event {
             Event::Journal(line) => line,
-            Event::Waiting { step, soaking: true, .. } => return self.waits(*step),
+            Event::Waiting { step, soaking: true, .. } => return self.waiting(*step),
             _ => return None,
         };
         let (members, state) = match &line.entry {
-            Entry::Intent { step, effect } => (self.concerned(*step, effect), during(effect).into()),
-            Entry::Outcome { step, effect, result, .. } => (self.concerned(*step, effect), after(effect, result)?),
+            Entry::Intent { step, effect } => (self.affected(*step, effect), during(effect).into()),
+            Entry::Outcome { step, effect, result, .. } => (self.affected(*step, effect), after(effect, result)?),
             Entry::StepDone { step, .. } => match self.actions.get(step)? {
                 Action::Member(action) => (vec![action.member.clone()], format!("done, runs {}", action.to).into()),
                 Action::StartTogether { members } => (members.clone(), running(format!("runs {}", self.to))),
@@ -84,33 +84,33 @@ impl Members {
         Some(&self.states)
     }
 
-    /// The members that an effect does something to.
-    fn concerned(&self, step: StepId, effect: &Effect) -> Vec<MemberName> {
+    /// The members that an effect changes.
+    fn affected(&self, step: StepId, effect: &Effect) -> Vec<MemberName> {
         match effect {
             Effect::ReplaceData { member } | Effect::ReplaceBinary { member } => vec![member.clone()],
             _ => touched(effect, self.actions.get(&step)),
         }
     }
 
-    /// Only time has to pass: the member is up.
-    fn waits(&mut self, step: StepId) -> Option<&BTreeMap<MemberName, MemberState>> {
+    /// A member whose only remaining gate is the soak is healthy.
+    fn waiting(&mut self, step: StepId) -> Option<&BTreeMap<MemberName, MemberState>> {
         let Action::Member(action) = self.actions.get(&step)? else { return None };
         let state = self.states.get_mut(&action.member)?;
         if state.activity != Activity::Starting {
             return None;
         }
-        *state = WATCHED.to_owned().into();
+        *state = SOAKING.to_owned().into();
         Some(&self.states)
     }
 }
 
-const COMES_UP: &str = "comes up";
+const STARTED: &str = "started, not ready yet";
 
-/// Until the next thing is done to it, or it is started.
+/// The state between the operations on a stopped member.
 const DOWN: &str = "down";
 
-/// Of a member that was started, and of which all is well but that this has to last.
-const WATCHED: &str = "healthy, watched";
+/// The state of a restarted member that has to stay healthy for the soak time.
+const SOAKING: &str = "healthy, soaking";
 
 fn during(effect: &Effect) -> String {
     match effect {
@@ -130,7 +130,7 @@ fn during(effect: &Effect) -> String {
     }
 }
 
-/// What it is until the next effect begins, where that is another thing than the effect itself.
+/// The member's state after an effect, if that differs from its state during the effect.
 fn after(effect: &Effect, result: &EffectResult) -> Option<MemberState> {
     let is_start = matches!(
         effect,
@@ -148,7 +148,7 @@ fn after(effect: &Effect, result: &EffectResult) -> Option<MemberState> {
     match result {
         EffectResult::Failed { .. } | EffectResult::Refused { .. } => Some("failed".to_owned().into()),
         EffectResult::Done { .. } | EffectResult::AlreadyDone { .. } if is_start => {
-            Some(MemberState { text: COMES_UP.to_owned(), activity: Activity::Starting })
+            Some(MemberState { text: STARTED.to_owned(), activity: Activity::Starting })
         }
         EffectResult::Done { .. } | EffectResult::Skipped { .. } if leaves_it_down => Some(DOWN.to_owned().into()),
         EffectResult::Done { .. }
@@ -166,21 +166,21 @@ mod tests {
 
     #[test]
     fn each_member_is_told_by_what_is_done_to_it() {
-        insta::assert_snapshot!(told(&upgrade(), runs::good().0));
+        insta::assert_snapshot!(states_during(&upgrade(), runs::good().0));
     }
 
-    /// One that is down for long is never said to be stopping.
+    /// A member must not be shown as stopping while it is down.
     #[test]
     fn members_whose_data_is_replaced_are_down_until_they_are_started() {
         let plan = whole_rollback();
-        insta::assert_snapshot!(told(&plan, runs::all_done(&plan)));
+        insta::assert_snapshot!(states_during(&plan, runs::all_done(&plan)));
     }
 
-    fn told(plan: &Plan, events: Vec<Event>) -> String {
+    fn states_during(plan: &Plan, events: Vec<Event>) -> String {
         let mut members = Members::new(plan);
         let mut seen = vec![members.states.values().map(|state| state.text.clone()).collect::<Vec<_>>().join(" | ")];
         for event in events {
-            if let Some(states) = members.tell(&event) {
+            if let Some(states) = members.update(&event) {
                 let now = states.values().map(|state| state.text.clone()).collect::<Vec<_>>().join(" | ");
                 if seen.last() != Some(&now) {
                     seen.push(now);

@@ -1,8 +1,10 @@
 //! A run in progress, and its summary.
 
 pub(crate) mod availability;
+mod brief;
 pub(crate) mod last_words;
 pub(crate) mod live;
+pub(crate) mod logs;
 pub(crate) mod members;
 pub(crate) mod narrate;
 pub(crate) mod reporter;

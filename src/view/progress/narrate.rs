@@ -1,4 +1,4 @@
-//! Events of a run as sentences: what happened, and what is going on right now.
+//! Turns the events of a run into sentences.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -11,38 +11,38 @@ use crate::units::{Bytes, MemberName};
 use crate::view::plans::phrases::{effect, effect_name, joined, title};
 use crate::view::plans::step::subject;
 use crate::view::progress::availability;
-use crate::view::progress::summary::not_read;
+use crate::view::progress::logs::{not_read, unexpected_count};
 use crate::view::terminal::page::Tone;
 use crate::view::terminal::words::{self, count, grouped, milliseconds, transfer};
 
-/// One thing to tell. Texts are not escaped yet.
+/// One piece of output. Its text is not escaped yet.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Utterance {
-    /// Happened: stays on the terminal.
+    /// A finished event, which stays on the screen.
     Said { tone: Tone, text: String, below: Vec<String> },
-    /// Goes on: replaced by the next one of the same place.
+    /// An activity in progress. The next one with the same `place` replaces it.
     Doing { place: Place, pace: Pace, text: String },
-    /// Nothing goes on there any more; without a member: in the whole step.
+    /// The activity has ended. Without a member, all activities of the step have.
     Over(Place),
 }
 
-/// Where something goes on.
+/// Identifies an activity by its step and member.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Place {
     pub step: StepId,
     pub member: Option<MemberName>,
 }
 
-/// How often it is worth a line in a log.
+/// How often an activity is reported.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Pace {
-    /// Each one.
+    /// Once, so it always gets a line.
     Once,
-    /// One now and then: it comes many times a second.
+    /// Many times a second, so its lines are throttled.
     Often,
 }
 
-/// Turns events into sentences; remembers when transfers began, for their rates.
+/// Turns events into sentences. It remembers when each transfer began, to compute its rate.
 pub struct Narrator {
     /// Titles of the steps, in order.
     titles: BTreeMap<StepId, String>,
@@ -61,10 +61,10 @@ impl Narrator {
         }
     }
 
-    /// `elapsed` is the time since the run began, on a clock that does not jump.
+    /// `elapsed` is the monotonic time since the run began.
     pub fn tell(&mut self, event: &Event, elapsed: Duration) -> Vec<Utterance> {
         match event {
-            Event::Journal(line) => self.tell_journal(line),
+            Event::Journal(line) => self.journal_line(line),
             Event::Waiting { step, for_what, waited_ms, bound_ms, .. } => {
                 vec![Utterance::Doing {
                     place: Place { step: *step, member: None },
@@ -75,14 +75,14 @@ impl Narrator {
             Event::Progress { step, member, what, done, total, bound_ms, stall_ms } => {
                 let place = Place { step: *step, member: member.clone() };
                 let rate = self.transferred(&place, what, *done, *total, elapsed);
-                // Of something that moves no bytes, or none yet.
+                // Some activities transfer no bytes, or none yet.
                 let rate = if done.0 == 0 && total.is_none() { String::new() } else { format!(": {rate}") };
-                let bound = bound_ms.map(|ms| format!(", at most {} in all", milliseconds(ms))).unwrap_or_default();
-                let stall = stall_ms.map(|ms| format!(", ends when nothing comes for {}", milliseconds(ms)));
-                let bound = bound + &stall.unwrap_or_default();
+                let timeout = bound_ms.map(|ms| format!(", timeout {}", milliseconds(ms))).unwrap_or_default();
+                let stall = stall_ms.map(|ms| format!(", idle timeout {}", milliseconds(ms)));
+                let timeout = timeout + &stall.unwrap_or_default();
                 vec![Utterance::Doing {
                     pace: Pace::Often,
-                    text: format!("{}{}{what}{rate}{bound}", self.tag(*step), of(member.as_ref())),
+                    text: format!("{}{}{what}{rate}{timeout}", self.tag(*step), prefix(member.as_ref())),
                     place,
                 }]
             }
@@ -90,15 +90,14 @@ impl Narrator {
                 vec![said(Tone::Warn, not_read(member, why))]
             }
             Event::UnexpectedLog(unexpected) => {
-                let number = usize::try_from(unexpected.number()).unwrap_or(usize::MAX);
                 let text = format!(
                     "{}: {} in its log (shown at the end)",
                     unexpected.member,
-                    count(number, "unexpected line", "unexpected lines")
+                    unexpected_count(unexpected.number())
                 );
                 vec![said(Tone::Warn, text)]
             }
-            // Drawn, not told.
+            // Only the live view shows these.
             Event::Strip { .. } => Vec::new(),
             Event::Notice { text } => vec![said(Tone::Plain, text.clone())],
         }
@@ -116,27 +115,27 @@ impl Narrator {
 
     fn transferred(&mut self, place: &Place, what: &str, done: Bytes, total: Option<Bytes>, now: Duration) -> String {
         let (began, first) = *self.transfers.entry((place.clone(), what.to_owned())).or_insert((now, done));
-        // What was there before the first report took no time that we saw.
+        // Bytes sent before the first report do not count toward the rate.
         let moved = Bytes(done.0.saturating_sub(first.0));
         let elapsed = now.saturating_sub(began);
         if moved.0 == 0 || elapsed.is_zero() {
             return transfer(done, total, Duration::ZERO);
         }
-        // The time that all of it would have taken at the rate seen.
+        // The time that all bytes so far would have taken at the observed rate.
         let scaled = elapsed.as_millis().saturating_mul(u128::from(done.0)) / u128::from(moved.0);
         transfer(done, total, Duration::from_millis(u64::try_from(scaled).unwrap_or(u64::MAX)))
     }
 
-    fn tell_journal(&self, line: &Line) -> Vec<Utterance> {
+    fn journal_line(&self, line: &Line) -> Vec<Utterance> {
         match &line.entry {
             Entry::RunStarted { run, cluster, plan, who, controller, pid } => {
                 let text = format!(
-                    "run {run} of cluster {cluster}, plan {}, by {who} on {controller} (pid {pid})",
+                    "run {run} started on cluster {cluster}, plan {}, by {who} on {controller} (pid {pid})",
                     plan.short()
                 );
                 vec![said(Tone::Strong, text)]
             }
-            // A task without a plan has one step, and what that does is said.
+            // A task without a plan has one step, and its effects describe it.
             Entry::ReadyFor { .. } if self.titles.is_empty() => Vec::new(),
             Entry::StepDone { step, .. } if self.titles.is_empty() => vec![over(*step)],
             Entry::ReadyFor { step, leader, waited_ms, .. } => self.ready(*step, leader.as_ref(), *waited_ms),
@@ -148,7 +147,7 @@ impl Narrator {
             }
             Entry::StepUndone { step, waited_ms, .. } => {
                 let text = format!(
-                    "{}{}: put back, it serves again{}",
+                    "{}{}: rolled back and serving again{}",
                     self.tag(*step),
                     self.title(*step),
                     waited(*waited_ms)
@@ -157,65 +156,61 @@ impl Narrator {
             }
             Entry::GateFailed { step, stage, reasons, waited_ms, .. } => {
                 let when = match stage {
-                    GateStage::Before => "nothing was done yet, and these do not hold",
-                    GateStage::After => "it was done, and these do not hold",
-                    GateStage::Undo => "it was put back, and these do not hold",
+                    GateStage::Before => "these gates failed before the step began",
+                    GateStage::After => "these gates failed after the step",
+                    GateStage::Undo => "these gates failed after the rollback",
                 };
                 let waited = waited(*waited_ms);
                 let text = format!("{}{}: {when}{waited}:", self.tag(*step), self.title(*step));
                 vec![over(*step), Utterance::Said { tone: Tone::Bad, text, below: reasons.clone() }]
             }
             Entry::StopRequested { signal } => {
-                let text = format!(
-                    "{signal}: the operation in hand is brought to a safe end, then the run stops; once more stops it at once"
-                );
+                let text = format!("{signal}: stopping at the next safe point; send it again to stop immediately");
                 vec![said(Tone::Warn, text)]
             }
             Entry::LockLost { reason } => {
-                let text = format!(
-                    "{reason}: somebody else could be at work; what is in hand is brought to a safe end, then the run stops"
-                );
+                let text = format!("{reason}: another run may be active, so this one stops at the next safe point");
                 vec![said(Tone::Bad, text)]
             }
             Entry::Availability { step: Some(step), answers } => self.availability(*step, answers),
             Entry::StallTooLong { step, stalled_ms, bound_ms } => {
                 vec![said(Tone::Bad, availability::stall_too_long(*step, *stalled_ms, *bound_ms))]
             }
-            Entry::FellSilent { members } => members.iter().map(fell_silent).collect(),
-            // The summary tells.
+            Entry::FellSilent { members } => members.iter().map(stopped_responding).collect(),
+            // The summary shows these.
             Entry::Availability { step: None, .. } => Vec::new(),
             Entry::RunEnded { .. } => Vec::new(),
         }
     }
 
     fn ready(&self, step: StepId, leader: Option<&MemberName>, waited_ms: u64) -> Vec<Utterance> {
-        let leads = leader.map(|leader| format!("; {leader} leads")).unwrap_or_default();
+        let leads = leader.map(|leader| format!("; leader {leader}")).unwrap_or_default();
         let text = format!("{}{}: ready{}{leads}", self.tag(step), self.title(step), waited(waited_ms));
         vec![over(step), said(Tone::Strong, text)]
     }
 
-    /// No more than what was unusual.
+    /// Reports a step's availability only if it was unusual.
     fn availability(&self, step: StepId, answers: &Answers) -> Vec<Utterance> {
-        let in_hand = self.actions.get(&step).and_then(subject);
-        let told = availability::unusual(answers, in_hand);
-        told.map(|told| said(Tone::Warn, format!("{}clients: {told}", self.tag(step)))).into_iter().collect()
+        let current = self.actions.get(&step).and_then(subject);
+        let message = availability::unusual(answers, current);
+        message.map(|message| said(Tone::Warn, format!("{}clients: {message}", self.tag(step)))).into_iter().collect()
     }
 
     fn intent(&self, step: StepId, what: &Effect) -> Vec<Utterance> {
         let (member, text) = effect(what, self.actions.get(&step));
         let place = Place { step, member: member.cloned() };
-        let text = format!("{}{}{text}", self.tag(step), of(member));
+        let text = format!("{}{}{text}", self.tag(step), prefix(member));
         vec![Utterance::Doing { place, pace: Pace::Once, text }]
     }
 
     fn outcome(&self, step: StepId, what: &Effect, result: &EffectResult, took_ms: u64) -> Vec<Utterance> {
         let (member, doing) = effect(what, self.actions.get(&step));
         let place = Place { step, member: member.cloned() };
-        let head = format!("{}{}", self.tag(step), of(member));
+        let head = format!("{}{}", self.tag(step), prefix(member));
         let name = effect_name(what);
-        let told = match result {
+        let message = match result {
             EffectResult::Done { detail } => {
-                // That a member has started says nothing of which binary it was.
+                // "started" alone would not show that this is a rollback.
                 let why = match what {
                     Effect::PutBack { .. } => format!("{name}: "),
                     _ => String::new(),
@@ -223,36 +218,34 @@ impl Narrator {
                 said(Tone::Plain, format!("{head}{why}{} ({})", done(detail, &doing), milliseconds(took_ms)))
             }
             EffectResult::Skipped { why } => said(Tone::Faint, format!("{head}{name}: nothing to do, {why}")),
-            EffectResult::AlreadyDone { why } => {
-                said(Tone::Plain, format!("{head}{name}: the step is done already, {why}"))
-            }
+            EffectResult::AlreadyDone { why } => said(Tone::Plain, format!("{head}{name}: already done, {why}")),
             EffectResult::LeftOff => {
                 let took = milliseconds(took_ms);
-                said(Tone::Plain, format!("{head}{name}: left off after {took}; the next run begins it anew"))
+                said(Tone::Plain, format!("{head}{name}: cancelled after {took}; the next run starts it from scratch"))
             }
             EffectResult::Refused { reason, todo } => Utterance::Said {
                 tone: Tone::Bad,
-                text: format!("{head}{name}: not begun: {reason}"),
-                below: todo.iter().map(|what| format!("do: {what}")).collect(),
+                text: format!("{head}{name}: not started: {reason}"),
+                below: todo.iter().map(|what| format!("fix: {what}")).collect(),
             },
             EffectResult::Failed { reason, log, todo, .. } => {
                 let log = log.iter().map(|line| format!("log: {line}"));
                 Utterance::Said {
                     tone: Tone::Bad,
                     text: format!("{head}{name} failed after {}: {reason}", milliseconds(took_ms)),
-                    below: todo.iter().map(|what| format!("do: {what}")).chain(log).collect(),
+                    below: todo.iter().map(|what| format!("fix: {what}")).chain(log).collect(),
                 }
             }
         };
-        vec![Utterance::Over(place), told]
+        vec![Utterance::Over(place), message]
     }
 }
 
-fn fell_silent((member, why): (&MemberName, &String)) -> Utterance {
+fn stopped_responding((member, why): (&MemberName, &String)) -> Utterance {
     Utterance::Said {
         tone: Tone::Bad,
-        text: format!("{member} does not answer any more, since the last step was done: {why}"),
-        below: vec!["do: `quorate status` tells how it is".to_owned()],
+        text: format!("{member} stopped responding after the last step: {why}"),
+        below: vec!["fix: check it with `quorate status`".to_owned()],
     }
 }
 
@@ -264,20 +257,20 @@ fn over(step: StepId) -> Utterance {
     Utterance::Over(Place { step, member: None })
 }
 
-fn of(member: Option<&MemberName>) -> String {
+fn prefix(member: Option<&MemberName>) -> String {
     member.map(|member| format!("{member}: ")).unwrap_or_default()
 }
 
-/// Short waits are not worth a word.
+/// Waits of less than a second are not mentioned.
 fn waited(ms: u64) -> String {
-    if ms < 1000 { String::new() } else { format!(", after a wait of {}", milliseconds(ms)) }
+    if ms < 1000 { String::new() } else { format!(" after waiting {}", milliseconds(ms)) }
 }
 
 fn waiting(for_what: &[String], waited_ms: u64, bound_ms: u64) -> String {
     let left = milliseconds(bound_ms.saturating_sub(waited_ms).div_ceil(1000) * 1000);
     let waited = milliseconds(waited_ms / 1000 * 1000);
     let what = if for_what.is_empty() { "its gates".to_owned() } else { joined(for_what.iter().cloned()) };
-    format!("waits {waited}, at most {left} more, for: {what}")
+    format!("waiting {waited} ({left} left) for: {what}")
 }
 
 fn done(detail: &Detail, doing: &str) -> String {
@@ -285,7 +278,7 @@ fn done(detail: &Detail, doing: &str) -> String {
         Detail::Nothing => format!("done: {doing}"),
         Detail::Staged { bytes, already_there } => {
             format!(
-                "release staged: {bytes} sent, already there on {}",
+                "release staged: {bytes} sent, already present on {}",
                 count(*already_there as usize, "host", "hosts")
             )
         }
@@ -300,25 +293,25 @@ fn done(detail: &Detail, doing: &str) -> String {
             format!("backup {id}: {size}{revision}, in {dir}, verified: {}", words::checks(checks))
         }
         Detail::DataEqual { revision, hash, members } => format!(
-            "the data of {} is equal: HashKV {hash:08x} at revision {}",
+            "data is consistent on {}: HashKV {hash:08x} at revision {}",
             count(*members as usize, "member", "members"),
             grouped(revision.0)
         ),
         Detail::FirstWrite { revision } => {
-            format!("{FIRST_KEY} was put and deleted; every member has revision {}", grouped(revision.0))
+            format!("wrote and deleted {FIRST_KEY}; every member has revision {}", grouped(revision.0))
         }
-        Detail::V2KeysDeleted { keys: 1 } => "1 key of the v2 API was deleted; none is left".to_owned(),
-        Detail::V2KeysDeleted { keys } => format!("{} keys of the v2 API were deleted; none is left", grouped(*keys)),
+        Detail::V2KeysDeleted { keys: 1 } => "deleted 1 v2 key; none remain".to_owned(),
+        Detail::V2KeysDeleted { keys } => format!("deleted {} v2 keys; none remain", grouped(*keys)),
         Detail::RaftSnapshots { no_ops, reached } => {
             let each = reached.iter().map(|(member, index)| format!("{member} {}", grouped(index.0)));
             format!("{} raft no-ops; raft snapshots reach: {}", grouped(*no_ops), joined(each))
         }
-        Detail::DowngradeEnabled { to } => format!("etcd goes down to {to}, by what its members say"),
-        Detail::DowngradeCancelled { to } => format!("etcd does not go down to {to} any more, by what its members say"),
-        Detail::HandedOver { to } => format!("leadership handed over to {to}"),
+        Detail::DowngradeEnabled { to } => format!("the members confirm the downgrade to {to}"),
+        Detail::DowngradeCancelled { to } => format!("the members confirm that the downgrade to {to} is cancelled"),
+        Detail::HandedOver { to } => format!("leadership transferred to {to}"),
         Detail::Prepared { kept } => {
             let each = kept.iter().map(|(member, path)| format!("{member} {path}"));
-            format!("old binaries kept: {}", joined(each))
+            format!("old binaries saved: {}", joined(each))
         }
         Detail::Stopped { took_ms } => format!("stopped in {}", milliseconds(*took_ms)),
         Detail::RollbackPoint { path, size, raft_index } => {
@@ -326,7 +319,7 @@ fn done(detail: &Detail, doing: &str) -> String {
             format!("rollback point {path}: {size}{index}")
         }
         Detail::Rewritten { paths } => format!("{} changed as planned", paths.join(" and ")),
-        Detail::Swapped { path, version } => format!("{path} is {version} now"),
+        Detail::Swapped { path, version } => format!("installed {version} at {path}"),
         Detail::Started { pid } => format!("started, pid {pid}"),
         Detail::KeysEqual { members, v3, v2 } => {
             let one = |what: &str, keys: &KeysCompared| {
@@ -335,18 +328,18 @@ fn done(detail: &Detail, doing: &str) -> String {
             };
             let each = v3.iter().map(|keys| one("v3", keys)).chain(v2.iter().map(|keys| one("v2", keys)));
             let members = count(*members as usize, "member", "members");
-            format!("the data of {members} is equal, every key read: {}", joined(each))
+            format!("data is consistent on {members}, compared key by key: {}", joined(each))
         }
         Detail::DataReady { size, already } => {
             let already = match already {
                 0 => String::new(),
-                some => format!(", already there on {}", count(*some as usize, "host", "hosts")),
+                some => format!(", already present on {}", count(*some as usize, "host", "hosts")),
             };
-            format!("copies lie ready: {size}{already}")
+            format!("copies staged: {size}{already}")
         }
         Detail::Assembled { members, size } => {
             let members = count(*members as usize, "member", "members");
-            format!("a cluster of {members} is made of the backup, equal to it key by key: {size} packed")
+            format!("built a cluster of {members} from the backup and verified every key: {size} packed")
         }
         Detail::AsInBackup { members, revision, v3, v2 } => {
             let at = revision.map(|at| format!("revision {}", grouped(at.0)));
@@ -355,15 +348,19 @@ fn done(detail: &Detail, doing: &str) -> String {
             };
             let each = at.into_iter().chain(v3.iter().map(|keys| one("v3", keys)));
             let each = each.chain(v2.iter().map(|keys| one("v2", keys)));
-            format!("{} hold what the backup holds: {}", count(*members as usize, "member", "members"), joined(each))
+            format!(
+                "the data of {} matches the backup: {}",
+                count(*members as usize, "member", "members"),
+                joined(each)
+            )
         }
         Detail::AllStopped { took_ms } => format!("all stopped in {}", milliseconds(*took_ms)),
-        Detail::LeftCluster { id } => format!("in nobody's list of members any more (it was {id})"),
-        Detail::JoinedCluster { id } => format!("in every list, as the new member {id}"),
+        Detail::LeftCluster { id } => format!("removed from the cluster (its ID was {id})"),
+        Detail::JoinedCluster { id } => format!("added to the cluster with the new ID {id}"),
         Detail::Readded { was, aside } => {
-            let data = if aside.is_empty() { String::new() } else { format!("; what it had is at {aside}") };
-            format!("it left the cluster (it was {was}), and has joined it again with its old binary, empty{data}")
+            let data = if aside.is_empty() { String::new() } else { format!("; its old data is at {aside}") };
+            format!("removed (its ID was {was}) and added again, empty, with its old binary{data}")
         }
-        Detail::Replaced { aside } => format!("replaced; what was there is at {aside}"),
+        Detail::Replaced { aside } => format!("replaced; the old data is at {aside}"),
     }
 }

@@ -1,6 +1,7 @@
-//! Tells of a run while it goes on: live lines on a terminal, plain lines with times in a log, or JSON.
+//! Reports a run's progress as live lines on a terminal, as timestamped lines, or as JSON.
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -14,37 +15,40 @@ use crate::view::again::Again;
 use crate::view::json::json_line;
 use crate::view::output;
 use crate::view::progress::availability::{Climbed, Expected, answers_sentence};
+use crate::view::progress::brief::Brief;
 use crate::view::progress::live::Live;
 use crate::view::progress::members::Members;
 use crate::view::progress::narrate::{Narrator, Pace, Place, Utterance};
-use crate::view::progress::summary::{RunSummary, summary_text};
+use crate::view::progress::summary::{RunSummary, render_summary};
 use crate::view::records::history::{RunState, ended};
 use crate::view::terminal::output::Output;
 use crate::view::terminal::page::{Style, paint};
 
-/// A wait that is shorter is not told of in a log.
-const WORTH_A_LINE: Duration = Duration::from_secs(1);
-/// How often something that goes on is told of in a log.
-const LINE_EVERY: Duration = Duration::from_secs(10);
-/// How often bytes that move are told of in JSON.
-const OBJECT_EVERY: Duration = Duration::from_secs(1);
+/// Shorter waits get no line.
+const MIN_WAIT: Duration = Duration::from_secs(1);
+/// How often `-verbose` repeats the line of a wait or a transfer.
+const LINE_INTERVAL: Duration = Duration::from_secs(10);
+/// Without `-verbose`, work in progress gets a line only after this long without any output.
+const MAX_SILENCE: Duration = Duration::from_secs(30);
+/// How often a transfer's progress is reported in JSON.
+const JSON_INTERVAL: Duration = Duration::from_secs(1);
 
-/// How a run is told of.
+/// How progress is shown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Face {
-    /// Lines that are drawn over, on the terminal of standard output.
+    /// Lines that are redrawn in place on a terminal.
     Live,
-    /// One finished line after the other, each with its time.
+    /// Timestamped lines.
     Lines,
-    /// One JSON object a line.
+    /// One JSON object on each line.
     Json,
 }
 
-/// What time it is. Time comes in from outside, so that tests see the same text each time.
+/// The source of time, which tests replace to get repeatable output.
 pub struct Clock {
-    /// For people.
+    /// Wall-clock time, for timestamps.
     pub now: Box<dyn Fn() -> OffsetDateTime + Send + Sync>,
-    /// Since the reporter was made; never jumps.
+    /// Monotonic time since the reporter was created.
     pub elapsed: Box<dyn Fn() -> Duration + Send + Sync>,
 }
 
@@ -60,7 +64,7 @@ impl Clock {
     }
 }
 
-/// Receives the events of one run. Never fails and never blocks on anything but its output.
+/// Receives the events of one run. It never fails, and blocks only on its output.
 pub struct Reporter {
     clock: Clock,
     output: Output,
@@ -70,139 +74,171 @@ pub struct Reporter {
 
 struct Inner {
     narrator: Narrator,
-    /// Of a run that follows a plan.
+    /// Present if the run follows a plan.
     summary: Option<RunSummary>,
-    /// Likewise.
+    /// Present if the run follows a plan.
     members: Option<Members>,
-    face: Drawn,
+    /// Present if the run follows a plan, and the output is text without `-verbose`.
+    brief: Option<Brief>,
+    /// When the last line was printed.
+    printed_at: Duration,
+    sink: Sink,
 }
 
-enum Drawn {
+enum Sink {
     Live(Live),
-    /// When each place was last told of, and with what.
-    Lines(BTreeMap<Place, Told>),
-    /// When each transfer was last told of.
-    Json(BTreeMap<Place, Told>),
+    /// Holds the last report of each activity.
+    Lines(BTreeMap<Place, LastReport>),
+    /// Holds the last report of each transfer.
+    Json(BTreeMap<Place, LastReport>),
 }
 
-/// What was last said of a place.
-struct Told {
+/// The last progress report of an activity.
+struct LastReport {
     at: Duration,
-    /// What went on there: when that is something else, it is told at once.
+    /// What was in progress. A change is reported immediately.
     what: Option<String>,
 }
 
-impl Told {
-    fn of(event: &Event, at: Duration) -> Self {
+impl LastReport {
+    fn new(event: &Event, at: Duration) -> Self {
         let what = if let Event::Progress { what, .. } = event { Some(what.clone()) } else { None };
         Self { at, what }
     }
 
-    /// Whether it is time to say something again.
+    /// Whether the next report is due.
     fn is_due(last: Option<&Self>, now: &Self, every: Duration) -> bool {
         last.is_none_or(|last| last.what != now.what || now.at.saturating_sub(last.at) >= every)
     }
 }
 
 impl Reporter {
-    /// For a run that follows a plan; without one, for a single task such as `backup`.
+    /// `plan` is `None` for a single task such as `backup`.
     #[must_use]
     pub fn new(plan: Option<(&Plan, Again)>, face: Face, style: Style, output: Output, clock: Clock) -> Self {
-        let face = match face {
+        let brief = plan.as_ref().filter(|_| face != Face::Json).map(|(plan, _)| Brief::new(plan));
+        let sink = match face {
             Face::Live => {
-                let expected = plan.as_ref().map(|(plan, _)| Expected::of(plan));
-                Drawn::Live(Live::on_stdout(style, output.clone(), expected))
+                let expected = plan.as_ref().map(|(plan, _)| Expected::new(plan));
+                Sink::Live(Live::on_stdout(style, output.clone(), expected))
             }
-            Face::Lines => Drawn::Lines(BTreeMap::new()),
-            Face::Json => Drawn::Json(BTreeMap::new()),
+            Face::Lines => Sink::Lines(BTreeMap::new()),
+            Face::Json => Sink::Json(BTreeMap::new()),
         };
         let narrator = Narrator::new(plan.as_ref().map(|(plan, _)| *plan));
         let members = plan.as_ref().map(|(plan, _)| Members::new(plan));
-        let inner = Inner { narrator, summary: plan.map(|(plan, again)| RunSummary::new(plan, again)), members, face };
+        let summary = plan.map(|(plan, again)| RunSummary::new(plan, again));
+        let inner = Inner { narrator, summary, members, brief, printed_at: Duration::ZERO, sink };
         Self { clock, output, style, inner: Mutex::new(inner) }
     }
 
-    /// The run is a rung of a climb, after these.
+    /// With `verbose`, reports every operation instead of one line for each step.
+    pub(crate) fn verbose(self, verbose: bool) -> Self {
+        if verbose {
+            self.inner().brief = None;
+        }
+        self
+    }
+
+    /// Marks the run as a rung of a multi-version upgrade that has completed `climbed` so far.
     pub fn goes_on_after(&self, climbed: Climbed) {
-        if let Drawn::Live(live) = &self.inner().face {
+        if let Sink::Live(live) = &self.inner().sink {
             live.goes_on_after(climbed);
         }
     }
 
     fn inner(&self) -> MutexGuard<'_, Inner> {
-        // A panic while drawing must not stop the work: what is drawn next may look odd, no more.
+        // A panic while drawing must not stop the run. At worst, the next frame looks odd.
         self.inner.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub fn event(&self, event: &Event) {
         let elapsed = (self.clock.elapsed)();
         let mut guard = self.inner();
-        let Inner { narrator, summary, members, face } = &mut *guard;
+        let Inner { narrator, summary, members, brief, printed_at, sink } = &mut *guard;
         if let Some(summary) = summary {
             summary.add(event);
         }
         if let Event::Strip { members } = event {
-            if let Drawn::Live(live) = face {
-                live.show_strips(members);
+            if let Sink::Live(live) = sink {
+                live.show_responses(members);
             }
             return;
         }
-        match face {
-            Drawn::Json(told) => {
-                let said = narrator.tell(event, elapsed);
-                if is_due(event, told, elapsed) {
-                    self.output.write(&json_line(&self.event_json(event, &said)));
+        let mut narration = narrator.tell(event, elapsed);
+        if let (Some(brief), Some(summary)) = (brief.as_ref(), summary.as_ref()) {
+            brief.shorten(event, summary, &mut narration);
+        }
+        match sink {
+            Sink::Json(reported) => {
+                if is_due(event, reported, elapsed) {
+                    self.output.write(&json_line(&self.event_json(event, &narration)));
                 }
             }
-            Drawn::Live(live) => {
-                if let Some(states) = members.as_mut().and_then(|members| members.tell(event)) {
+            Sink::Live(live) => {
+                if let Some(states) = members.as_mut().and_then(|members| members.update(event)) {
                     live.show_states(states);
                 }
-                for utterance in narrator.tell(event, elapsed) {
-                    live.show(&utterance);
-                }
+                narration.iter().for_each(|utterance| live.show(utterance));
             }
-            Drawn::Lines(told) => {
-                let short_wait = matches!(event, Event::Waiting { waited_ms, .. }
-                    if Duration::from_millis(*waited_ms) < WORTH_A_LINE);
-                for utterance in narrator.tell(event, elapsed) {
-                    if !short_wait {
-                        self.line(&utterance, told, elapsed, event);
+            Sink::Lines(reported) => {
+                if matches!(event, Event::Waiting { waited_ms, .. } if Duration::from_millis(*waited_ms) < MIN_WAIT) {
+                    return;
+                }
+                for utterance in &narration {
+                    let is_progress = matches!(utterance, Utterance::Doing { .. });
+                    if is_progress && brief.is_some() && elapsed.saturating_sub(*printed_at) < MAX_SILENCE {
+                        continue;
                     }
+                    if !matches!(utterance, Utterance::Over(_)) {
+                        *printed_at = elapsed;
+                    }
+                    self.line(utterance, reported, elapsed, event);
                 }
             }
         }
     }
 
-    /// Ends the telling: clears what was live, and says what came of it all. Without a plan there is no more to say.
+    /// Clears the live lines and prints the summary. A task without a plan has none.
     pub fn finish(&self, ending: &Ending) -> Option<RunSummary> {
+        self.finish_with_report(ending, |_| None)
+    }
+
+    /// Like [`Self::finish`]. `write_report` runs before anything is printed, so that the outcome stays the last output.
+    pub(crate) fn finish_with_report(
+        &self,
+        ending: &Ending,
+        write_report: impl FnOnce(&RunSummary) -> Option<PathBuf>,
+    ) -> Option<RunSummary> {
         self.close();
         let mut guard = self.inner();
-        let Inner { summary, face, .. } = &mut *guard;
+        let Inner { summary, sink, brief, .. } = &mut *guard;
         let summary = summary.as_mut()?;
         summary.end(ending, (self.clock.elapsed)());
-        match face {
-            Drawn::Json(_) => self.output.write(&json_line(&summary.json())),
-            Drawn::Live(live) => self.output.write(&format!("\n{}", summary_text(summary, live.style()))),
-            Drawn::Lines(_) => self.output.write(&format!("\n{}", summary_text(summary, self.style))),
-        }
+        let report = write_report(summary);
+        let text = |style| format!("\n{}", render_summary(summary, brief.is_none(), report.as_deref(), style));
+        self.output.write(&match sink {
+            Sink::Json(_) => json_line(&summary.json()),
+            Sink::Live(live) => text(live.style()),
+            Sink::Lines(_) => text(self.style),
+        });
         Some(summary.clone())
     }
 
-    /// Clears what was live, where a run ends by an error that is told elsewhere.
+    /// Clears the live lines, for example before an error is shown.
     pub fn close(&self) {
-        if let Drawn::Live(live) = &self.inner().face {
+        if let Sink::Live(live) = &self.inner().sink {
             live.clear();
         }
     }
 
-    /// `message` is what a person would read in a log; empty where that says nothing.
-    fn event_json(&self, event: &Event, said: &[Utterance]) -> serde_json::Value {
+    /// `message` holds the text of `-verbose` output, and is empty if the event has none.
+    fn event_json(&self, event: &Event, narration: &[Utterance]) -> serde_json::Value {
         let at = match event {
             Event::Journal(line) => line.at.clone(),
             _ => self.clock.stamp(),
         };
-        let texts = said.iter().filter_map(|utterance| match utterance {
+        let texts = narration.iter().filter_map(|utterance| match utterance {
             Utterance::Said { text, .. } | Utterance::Doing { text, .. } => Some(text.as_str()),
             Utterance::Over(_) => None,
         });
@@ -219,7 +255,13 @@ impl Reporter {
         output::Output::Event { at, message, event }.to_value()
     }
 
-    fn line(&self, utterance: &Utterance, told: &mut BTreeMap<Place, Told>, elapsed: Duration, event: &Event) {
+    fn line(
+        &self,
+        utterance: &Utterance,
+        reported: &mut BTreeMap<Place, LastReport>,
+        elapsed: Duration,
+        event: &Event,
+    ) {
         let at = match event {
             Event::Journal(line) => escape(&line.at),
             _ => self.clock.stamp(),
@@ -233,27 +275,28 @@ impl Reporter {
                 self.output.write(&lines);
             }
             Utterance::Doing { place, pace, text } => {
-                let now = Told::of(event, elapsed);
-                if *pace == Pace::Once || Told::is_due(told.get(place), &now, LINE_EVERY) {
-                    told.insert(place.clone(), now);
+                let now = LastReport::new(event, elapsed);
+                if *pace == Pace::Once || LastReport::is_due(reported.get(place), &now, LINE_INTERVAL) {
+                    reported.insert(place.clone(), now);
                     self.output.write(&format!("{at} {}\n", escape(text)));
                 }
             }
             Utterance::Over(place) => {
-                told.retain(|other, _| other.step != place.step || (place.member.is_some() && other != place));
+                reported.retain(|other, _| other.step != place.step || (place.member.is_some() && other != place));
             }
         }
     }
 }
 
-/// Bytes that move are told of when they begin to, once in a while, and when all are there.
-fn is_due(event: &Event, told: &mut BTreeMap<Place, Told>, elapsed: Duration) -> bool {
+/// A transfer is reported when it starts, at intervals, and when it completes.
+fn is_due(event: &Event, reported: &mut BTreeMap<Place, LastReport>, elapsed: Duration) -> bool {
     let Event::Progress { step, member, done, total, .. } = event else { return true };
     let place = Place { step: *step, member: member.clone() };
-    let now = Told::of(event, elapsed);
-    let is_due = total.is_some_and(|total| *done >= total) || Told::is_due(told.get(&place), &now, OBJECT_EVERY);
+    let now = LastReport::new(event, elapsed);
+    let is_due =
+        total.is_some_and(|total| *done >= total) || LastReport::is_due(reported.get(&place), &now, JSON_INTERVAL);
     if is_due {
-        told.insert(place, now);
+        reported.insert(place, now);
     }
     is_due
 }

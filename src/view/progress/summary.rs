@@ -1,12 +1,13 @@
-//! What came of a run: gathered from its events, shown at its end.
+//! The summary of a run, which is collected from its events and shown at its end.
 
+use std::path::Path;
 use std::time::Duration;
 
 use serde::Serialize;
 use serde_json::Value;
 
 use crate::execute::availability::{Answers, Measured};
-use crate::execute::event::{Event, KnownCause, UnexpectedLines};
+use crate::execute::event::{Event, UnexpectedLines};
 use crate::journal::{Detail, Effect, EffectResult, Ending, Entry, Line};
 use crate::plan::model::{Action, Kind, Plan, StepId};
 use crate::units::{Bytes, MemberName, RaftIndex, Revision, Version};
@@ -14,22 +15,18 @@ use crate::view::again::Again;
 use crate::view::output::Output;
 use crate::view::plans::phrases::{effect, effect_name, title};
 use crate::view::progress::availability::{answers_sentence, stall_sentence};
+use crate::view::progress::logs;
 use crate::view::terminal::page::{Page, Style, Tone, cell};
 use crate::view::terminal::words::{checks, count, grouped, lasting, listed, milliseconds};
 
-/// Most log lines of a member that are shown at the end; the journal and the host have all.
-const MOST_LOG_LINES: usize = 20;
-/// Of lines that did not end a run, the first kinds are enough: all are in the report.
-const MOST_KINDS: usize = 5;
-
-/// A run that has ended, or is under way.
+/// A run that has ended or is in progress.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct RunSummary {
     pub run: Option<String>,
     pub cluster: String,
     pub kind: Kind,
-    /// What ran when the plan was made.
+    /// The version at plan time.
     #[serde(skip)]
     pub from: Option<Version>,
     pub to: Version,
@@ -39,30 +36,30 @@ pub struct RunSummary {
     pub rollback_points: Vec<RollbackPointMade>,
     pub unexpected: Vec<UnexpectedLines>,
     pub failures: Vec<Failure>,
-    /// What clients met, where that was watched.
+    /// Availability during the run, if it was measured.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub availability: Option<Answers>,
     pub took_ms: u64,
     pub ending: Option<Ending>,
-    /// The run starts members that were all down, and changes none.
+    /// The run only starts members that were all down.
     #[serde(skip)]
     pub only_starts: bool,
-    /// It gives members other options, and none another binary.
+    /// The run changes options but no binary.
     #[serde(skip)]
     pub only_options: bool,
-    /// Keys of the v2 API are deleted by it.
+    /// The run deletes v2 keys.
     #[serde(skip)]
     pub deletes_keys: bool,
-    /// The declared version, where this run does not lead to it and no other follows by itself.
+    /// The declared version, if this run does not reach it and no later rung follows automatically.
     #[serde(skip)]
     pub still_declared: Option<Version>,
-    /// Members that a rollback leaves on the newer minor: one that finishes a re-adding does nothing else.
+    /// Members that a rollback leaves on the newer minor version, because it only finishes re-adding one member.
     #[serde(skip)]
     pub not_back: Vec<MemberName>,
-    /// What goes on with it, should it end before it is done.
+    /// The command that resumes the run if it ends early.
     #[serde(skip)]
     pub again: Again,
-    /// How many members the cluster has: each leaves its rollback point in the run that changes it.
+    /// The size of the cluster. Each member gets its rollback point in the run that changes it.
     #[serde(skip)]
     pub members: usize,
 }
@@ -73,9 +70,9 @@ pub struct StepSummary {
     pub step: StepId,
     pub title: String,
     pub done: bool,
-    /// Effects and waits.
+    /// Time spent in effects and waits.
     pub took_ms: u64,
-    /// What clients met during it.
+    /// Availability during the step.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub availability: Option<Measured>,
 }
@@ -141,7 +138,7 @@ impl RunSummary {
             still_declared: Some(plan.declared.version.clone())
                 .filter(|_| matches!(plan.kind, Kind::Upgrade | Kind::Rollback) && plan.later.is_empty())
                 .filter(|declared| *declared != plan.summary.to),
-            not_back: not_back(plan),
+            not_back: left_on_newer_minor(plan),
             again,
             members: plan.declared.members.len(),
         }
@@ -157,7 +154,7 @@ impl RunSummary {
 
     pub fn end(&mut self, ending: &Ending, took: Duration) {
         let mut ending = ending.clone();
-        // Who reads JSON gets the very commands that a person does.
+        // JSON output suggests the same commands as text output.
         if let Ending::Failed { todo, .. } = &mut ending {
             todo.iter_mut().for_each(|what| *what = self.again.told_in(what));
         }
@@ -173,23 +170,23 @@ impl RunSummary {
     fn add_line(&mut self, line: &Line) {
         match &line.entry {
             Entry::RunStarted { run, .. } => self.run = Some(run.clone()),
-            Entry::ReadyFor { step, waited_ms, .. } => self.spend(*step, *waited_ms),
+            Entry::ReadyFor { step, waited_ms, .. } => self.add_time(*step, *waited_ms),
             Entry::StepDone { step, waited_ms, .. } => {
-                self.spend(*step, *waited_ms);
+                self.add_time(*step, *waited_ms);
                 if let Some(known) = self.steps.iter_mut().find(|known| known.step == *step) {
                     known.done = true;
                 }
             }
             Entry::StepUndone { step, waited_ms, .. } | Entry::GateFailed { step, waited_ms, .. } => {
-                self.spend(*step, *waited_ms);
+                self.add_time(*step, *waited_ms);
             }
             Entry::Outcome { step, effect, result, took_ms } => {
-                self.spend(*step, *took_ms);
+                self.add_time(*step, *took_ms);
                 match result {
-                    EffectResult::Done { detail } => self.keep(detail, effect, &line.at),
+                    EffectResult::Done { detail } => self.record_artifact(detail, effect, &line.at),
                     EffectResult::Skipped { .. } | EffectResult::AlreadyDone { .. } | EffectResult::LeftOff => {}
-                    EffectResult::Refused { reason, .. } => self.fail(*step, effect, reason, &[]),
-                    EffectResult::Failed { reason, log, .. } => self.fail(*step, effect, reason, log),
+                    EffectResult::Refused { reason, .. } => self.record_failure(*step, effect, reason, &[]),
+                    EffectResult::Failed { reason, log, .. } => self.record_failure(*step, effect, reason, log),
                 }
             }
             Entry::Availability { step: None, answers } => self.availability = Some(answers.clone()),
@@ -207,13 +204,13 @@ impl RunSummary {
         }
     }
 
-    fn spend(&mut self, step: StepId, ms: u64) {
+    fn add_time(&mut self, step: StepId, ms: u64) {
         if let Some(known) = self.steps.iter_mut().find(|known| known.step == step) {
             known.took_ms = known.took_ms.saturating_add(ms);
         }
     }
 
-    fn keep(&mut self, detail: &Detail, what: &Effect, at: &str) {
+    fn record_artifact(&mut self, detail: &Detail, what: &Effect, at: &str) {
         match (detail, effect(what, None).0) {
             (Detail::Backup { id, dir, size, revision, checks }, _) => self.backups.push(BackupMade {
                 id: id.clone(),
@@ -235,7 +232,7 @@ impl RunSummary {
         }
     }
 
-    fn fail(&mut self, step: StepId, what: &Effect, reason: &str, log: &[String]) {
+    fn record_failure(&mut self, step: StepId, what: &Effect, reason: &str, log: &[String]) {
         self.failures.push(Failure {
             step,
             member: effect(what, None).0.cloned(),
@@ -246,36 +243,65 @@ impl RunSummary {
     }
 }
 
-const LABEL: usize = 10;
+pub(super) const LABEL: usize = 10;
 
-/// What was done, what is left of it, and what to do next.
+/// Renders what a run leaves behind, and ends with its outcome and what to do next.
 #[must_use]
 pub fn summary_text(summary: &RunSummary, style: Style) -> String {
+    render_summary(summary, false, None, style)
+}
+
+/// `report` is the path of the run's HTML report.
+pub(super) fn render_summary(summary: &RunSummary, verbose: bool, report: Option<&Path>, style: Style) -> String {
     let mut page = Page::new(style);
-    write_summary(&mut page, summary, true);
+    if verbose {
+        write_details(&mut page, summary, true);
+    } else {
+        write_overview(&mut page, summary);
+    }
+    if let Some(path) = report {
+        row(&mut page, "report", &path.display().to_string());
+    }
+    write_outcome(&mut page, summary, verbose);
     page.finish()
 }
 
-/// `logs`: whether it is known what members have logged.
-pub(in crate::view) fn write_summary(page: &mut Page, summary: &RunSummary, logs: bool) {
-    // Where somebody has to do something, that is the last thing said: it does not scroll away.
-    let is_done = matches!(summary.ending, Some(Ending::Succeeded));
-    if is_done {
-        write_ending(page, summary);
+/// Writes the detailed summary. `has_logs` is false if the members' log lines were not kept.
+pub(in crate::view) fn write_summary(page: &mut Page, summary: &RunSummary, has_logs: bool) {
+    write_details(page, summary, has_logs);
+    write_outcome(page, summary, true);
+}
+
+fn write_details(page: &mut Page, summary: &RunSummary, has_logs: bool) {
+    if let Some(run) = &summary.run {
+        row(page, "run", run);
     }
     write_steps(page, summary);
     write_availability(page, summary);
     write_kept(page, summary);
-    if logs {
-        write_unexpected(page, summary);
+    if has_logs && summary.unexpected.is_empty() {
+        row(page, "logs", "no unexpected lines");
     }
-    if !is_done {
-        page.blank();
-        write_ending(page, summary);
+    logs::write_lines(page, &summary.unexpected);
+}
+
+fn write_overview(page: &mut Page, summary: &RunSummary) {
+    write_availability(page, summary);
+    for backup in &summary.backups {
+        row(page, "backup", &format!("{} ({}, verified)", backup.dir, backup.size));
+    }
+    if !summary.rollback_points.is_empty() {
+        let points = count(summary.rollback_points.len(), "rollback point", "rollback points");
+        row(page, "kept", &format!("{points}, next to the data directories"));
+    }
+    logs::write_count(page, &summary.unexpected);
+    // Otherwise the outcome quotes the log of the member that failed.
+    if summary.failures.iter().all(|failure| failure.log.is_empty()) {
+        logs::write_top_messages(page, &summary.unexpected);
     }
 }
 
-fn not_back(plan: &Plan) -> Vec<MemberName> {
+fn left_on_newer_minor(plan: &Plan) -> Vec<MemberName> {
     if plan.kind != Kind::Rollback || plan.readding().is_none() {
         return Vec::new();
     }
@@ -291,7 +317,7 @@ pub(in crate::view) fn row(page: &mut Page, label: &str, text: &str) {
     page.row(2, &[cell(Tone::Faint, label, LABEL)], Tone::Plain, text);
 }
 
-/// What came of the run, in one sentence.
+/// The outcome of the run in one sentence.
 pub(in crate::view) fn ending_sentence(summary: &RunSummary) -> (Tone, String) {
     let took = milliseconds(summary.took_ms);
     let (cluster, to) = (&summary.cluster, &summary.to);
@@ -307,7 +333,7 @@ pub(in crate::view) fn ending_sentence(summary: &RunSummary) -> (Tone, String) {
                 Kind::Upgrade | Kind::Downgrade | Kind::NothingToDo => format!("is at {to}"),
                 Kind::Backup => "is backed up".to_owned(),
                 Kind::Rollback if !summary.not_back.is_empty() => {
-                    format!("has all its members again, and is not back at {to} yet")
+                    format!("has all its members again, but is not back at {to} yet")
                 }
                 Kind::Rollback => format!("is back at {to}"),
                 Kind::Restore => format!("is restored, at {to}"),
@@ -315,83 +341,85 @@ pub(in crate::view) fn ending_sentence(summary: &RunSummary) -> (Tone, String) {
             (Tone::Good, format!("Done in {took}: cluster {cluster} {what}."))
         }
         Some(Ending::Held { before }) => {
-            (Tone::Warn, format!("Held after {took}, before {}: the spec says hold_before.", named(*before)))
+            (Tone::Warn, format!("Paused after {took}, before {}: the spec sets hold_before.", named(*before)))
         }
         Some(Ending::Interrupted { signal }) => {
-            (Tone::Warn, format!("Interrupted by {signal} after {took}, at a safe place."))
+            (Tone::Warn, format!("Interrupted by {signal} after {took}, at a safe point."))
         }
         Some(Ending::Failed { step, reason, .. }) => {
-            let place = step.map(|id| format!(" at {}", named(id))).unwrap_or_default();
-            (Tone::Bad, format!("Failed after {took}{place}: {reason}"))
+            let location = step.map(|id| format!(" at {}", named(id))).unwrap_or_default();
+            (Tone::Bad, format!("Failed after {took}{location}: {reason}"))
         }
-        None => (Tone::Warn, format!("Cluster {cluster}: the run has not ended, {took} so far.")),
+        None => (Tone::Warn, format!("Cluster {cluster}: the run has not ended after {took}.")),
     }
 }
 
-/// From where a run was held.
+/// How to roll back a run that was paused or interrupted.
 pub(in crate::view) fn way_back(summary: &RunSummary) -> String {
     match (summary.kind, &summary.from) {
         (Kind::Downgrade, Some(from)) => {
             format!(
-                "declare version = \"{from}\" and apply: the downgrade is cancelled, and members that are done go up again"
+                "declare version = \"{from}\" and apply: this cancels the downgrade and upgrades the changed members again"
             )
         }
         _ if summary.only_options => {
             let keys = if summary.deletes_keys {
-                "; keys of the v2 API that were deleted come back with the backup alone (`quorate restore`)"
+                "; deleted v2 keys can only be restored from the backup (`quorate restore`)"
             } else {
                 ""
             };
             format!(
-                "declare the options that were there before (where there was none, etcd's default), and apply: members that \
-                 have the new ones are restarted{keys}"
+                "declare the previous options (or etcd's defaults, if they were not set) and apply: this restarts the \
+                 changed members{keys}"
             )
         }
         _ => {
             let rollback = summary.again.as_command("rollback").in_words();
-            // Only of a run that was held is it known that the last member has not been taken.
+            // Only a paused run is certain to have left the last member unchanged.
             let later = match summary.ending {
                 Some(Ending::Held { .. }) => "",
-                _ => "; once all have run the new version, it tells which ways are left, and what each costs",
+                _ => "; if all have run the new version, it lists the remaining options and their costs",
             };
-            format!("run {rollback}: it puts back what was changed, one member after the other{later}")
+            format!("run {rollback} to revert the changed members one by one{later}")
         }
     }
 }
 
-/// Of a member that was put back.
+/// Describes a member that was rolled back.
 pub(in crate::view) fn runs_as_before(summary: &RunSummary, member: &MemberName) -> String {
     let what = if summary.only_options { "with its old options" } else { "its old binary" };
     format!("{member} runs {what} again")
 }
 
-fn write_ending(page: &mut Page, summary: &RunSummary) {
+fn write_outcome(page: &mut Page, summary: &RunSummary, verbose: bool) {
+    let failed = matches!(summary.ending, Some(Ending::Failed { .. }));
+    if !failed {
+        logs::write_causes(page, &summary.unexpected);
+    }
+    page.paragraph_break();
     let (tone, sentence) = ending_sentence(summary);
     page.text(0, tone, &sentence);
     match &summary.ending {
         Some(Ending::Held { .. }) => {
             let again = summary.again.in_words();
-            row(page, "go on", &format!("run {again}: after a run that was held here, the next one goes on"));
-            row(page, "go back", &way_back(summary));
+            row(page, "continue", &format!("run {again}, which continues past this point"));
+            row(page, "roll back", &way_back(summary));
         }
         Some(Ending::Interrupted { .. }) => {
             let again = summary.again.in_words();
-            row(page, "go on", &format!("run {again}: it looks at what is there, and finishes"));
+            row(page, "continue", &format!("run {again} to finish from the cluster's current state"));
             if summary.kind == Kind::Upgrade {
-                row(page, "go back", &way_back(summary));
+                row(page, "roll back", &way_back(summary));
             }
         }
         Some(Ending::Failed { rolled_back, todo, .. }) => {
             if let Some(member) = rolled_back {
-                row(page, "put back", &runs_as_before(summary, member));
+                row(page, "reverted", &runs_as_before(summary, member));
             }
-            write_failures(page, summary);
-            for log in summary.unexpected.iter().filter(|log| !log.causes.is_empty()) {
-                let causes: Vec<String> = log.causes.iter().map(known_cause).collect();
-                row(page, "cause", &format!("{}: {}", log.member, causes.join("; ")));
-            }
-            for (place, what) in todo.iter().enumerate() {
-                row(page, if place == 0 { "do" } else { "" }, &format!("{}. {what}", place + 1));
+            write_failures(page, summary, verbose);
+            logs::write_causes(page, &summary.unexpected);
+            for (index, what) in todo.iter().enumerate() {
+                row(page, if index == 0 { "fix" } else { "" }, &format!("{}. {what}", index + 1));
             }
         }
         Some(Ending::Succeeded) => {
@@ -400,62 +428,44 @@ fn write_ending(page: &mut Page, summary: &RunSummary) {
                 _ if !summary.not_back.is_empty() => {
                     let rollback = summary.again.as_command("rollback").in_words();
                     let left = listed(&summary.not_back.iter().map(MemberName::as_str).collect::<Vec<_>>());
-                    row(page, "go on", &format!("run {rollback}: it takes {left} back as well"));
+                    row(page, "continue", &format!("run {rollback} to roll back {left} too"));
                 }
                 Some(declared) if summary.kind == Kind::Rollback => {
                     let to = &summary.to;
                     row(
                         page,
                         "spec",
-                        &format!("declares {declared} still: declare version = \"{to}\", or {} goes up again", apply()),
+                        &format!(
+                            "still declares {declared}: set version = \"{to}\", or {} will upgrade again",
+                            apply()
+                        ),
                     );
                 }
-                Some(declared) => row(page, "go on", &format!("run {}: {declared} is declared", apply())),
+                Some(declared) => {
+                    row(page, "continue", &format!("run {} to reach {declared}, which the spec declares", apply()))
+                }
                 None => {}
             }
         }
         None => {}
     }
-    if let Some(run) = &summary.run {
-        row(page, "run", run);
-    }
 }
 
-fn write_failures(page: &mut Page, summary: &RunSummary) {
-    let told = match &summary.ending {
+fn write_failures(page: &mut Page, summary: &RunSummary, verbose: bool) {
+    let headline = match &summary.ending {
         Some(Ending::Failed { reason, .. }) => reason.as_str(),
         _ => "",
     };
-    for failure in &summary.failures {
-        let whose = failure.member.as_ref().map(|member| format!("{member}: ")).unwrap_or_default();
-        // The first line says it already, in full.
-        let reason = if told.contains(&failure.reason) { "as above" } else { failure.reason.as_str() };
-        row(page, "failed", &format!("step {}, {whose}{}: {reason}", failure.step.0, failure.what));
-        write_log(page, &failure.log);
-    }
-}
-
-fn write_log(page: &mut Page, lines: &[String]) {
-    let hidden = lines.len().saturating_sub(MOST_LOG_LINES);
-    for line in &lines[hidden..] {
-        page.row(2 + LABEL, &[cell(Tone::Faint, "|", 2)], Tone::Plain, line);
-    }
-    if hidden > 0 {
-        page.text(2 + LABEL, Tone::Faint, &format!("and {} more", grouped(hidden as u64)));
-    }
-}
-
-/// A line of each kind, and how often it was said.
-fn write_kinds(page: &mut Page, log: &UnexpectedLines) {
-    let shown = &log.lines[..log.lines.len().min(MOST_KINDS)];
-    for line in shown {
-        let text =
-            if line.times > 1 { format!("{} times: {}", grouped(line.times), line.text) } else { line.text.clone() };
-        page.row(2 + LABEL, &[cell(Tone::Faint, "|", 2)], Tone::Plain, &text);
-    }
-    let hidden = log.number().saturating_sub(shown.iter().map(|line| line.times).sum());
-    if hidden > 0 {
-        page.text(2 + LABEL, Tone::Faint, &format!("and {} more, in the report of the run", grouped(hidden)));
+    let first_with_log = summary.failures.iter().position(|failure| !failure.log.is_empty());
+    for (index, failure) in summary.failures.iter().enumerate() {
+        let member = failure.member.as_ref().map(|member| format!("{member}: ")).unwrap_or_default();
+        let reason = if headline.contains(&failure.reason) { "see above" } else { failure.reason.as_str() };
+        row(page, "failed", &format!("step {}, {member}{}: {reason}", failure.step.0, failure.what));
+        if verbose {
+            logs::write_failure_lines(page, &failure.log);
+        } else if first_with_log == Some(index) {
+            logs::write_failure_messages(page, &failure.log);
+        }
     }
 }
 
@@ -485,7 +495,7 @@ pub(in crate::view) fn write_availability(page: &mut Page, summary: &RunSummary)
             row(
                 page,
                 "clients",
-                &format!("known of {steps} only, for the run was cut off: its report has the figures"),
+                &format!("measured for only {steps}, because the run was interrupted; see the report"),
             );
         }
         return;
@@ -513,70 +523,22 @@ pub(in crate::view) fn write_kept(page: &mut Page, summary: &RunSummary) {
     if !summary.rollback_points.is_empty() {
         let of_this_run = summary.rollback_points.len();
         let number = count(of_this_run, "rollback point", "rollback points");
-        let others = if of_this_run < summary.members {
-            " of this run; those of the other members, if any, are of the runs before it"
-        } else {
-            ""
-        };
+        let others =
+            if of_this_run < summary.members { " from this run; any others are from earlier runs" } else { "" };
         row(page, "", &format!("{number}{others}. {}", use_of_points(summary)));
     }
 }
 
-/// What rollback points are good for.
+/// How to use the rollback points.
 pub(in crate::view) fn use_of_points(summary: &RunSummary) -> String {
     summary.again.told_in(match summary.kind {
         Kind::Downgrade => {
-            "The way back up is an upgrade, which loses nothing: these are kept for the worst case. Never put one back \
-             alone"
+            "To undo the downgrade, upgrade again, which loses nothing. These copies are a last resort: never restore \
+             just one"
         }
         _ => {
-            "`quorate rollback` says whether they are needed. They are of different moments: put back only all together, never one \
-             alone and never by starting all at once"
+            "`quorate rollback` shows whether they are needed. They were taken at different times, so never restore \
+             just one, and never start all members from them at once"
         }
     })
-}
-
-pub(in crate::view) fn not_read(member: &MemberName, why: &str) -> String {
-    format!("the log of {member} was not read, and what it says of this run is not known: {why}")
-}
-
-/// Log lines of the time of a task that has no summary; nothing where there were none.
-#[must_use]
-pub fn unexpected_text(logs: &[UnexpectedLines], style: Style) -> String {
-    if logs.is_empty() {
-        return String::new();
-    }
-    let mut page = Page::new(style);
-    write_logs(&mut page, logs, true);
-    page.finish()
-}
-
-fn write_unexpected(page: &mut Page, summary: &RunSummary) {
-    if summary.unexpected.is_empty() {
-        row(page, "logs", "no unexpected line");
-        return;
-    }
-    // Of a run that failed causes stand beside the reason.
-    write_logs(page, &summary.unexpected, !matches!(summary.ending, Some(Ending::Failed { .. })));
-}
-
-fn write_logs(page: &mut Page, logs: &[UnexpectedLines], with_causes: bool) {
-    for log in logs {
-        if let Some(why) = &log.unread {
-            page.row(2, &[cell(Tone::Warn, "logs", LABEL)], Tone::Plain, &not_read(&log.member, why));
-            continue;
-        }
-        let number = usize::try_from(log.number()).unwrap_or(usize::MAX);
-        let text = format!("{}: {}", log.member, count(number, "unexpected line", "unexpected lines"));
-        page.row(2, &[cell(Tone::Warn, "logs", LABEL)], Tone::Plain, &text);
-        write_kinds(page, log);
-        for cause in log.causes.iter().filter(|_| with_causes) {
-            page.row(2, &[cell(Tone::Warn, "cause", LABEL)], Tone::Plain, &known_cause(cause));
-        }
-    }
-}
-
-/// What a line in a log is known to mean, and where to read what to do.
-fn known_cause(cause: &KnownCause) -> String {
-    format!("{} What to do says `quorate explain {}`", cause.what, cause.name)
 }

@@ -190,7 +190,7 @@ fn what_clients_met_is_a_strip_by_member_and_figures_by_step() {
     assert_snapshot!(&html[begin..begin + html[begin..].find("<h2>Versions").unwrap()]);
     let text = text_of(&html);
     for word in
-        ["longest stall of the cluster 1.3 s, 31 s after the start, in step 6", "500 ms or more, from 3.5 s to 4 s"]
+        ["longest cluster-wide stall 1.3 s, 31 s after the start, in step 6", "500 ms or more, from 3.5 s to 4 s"]
     {
         assert!(text.contains(word), "{word}");
     }

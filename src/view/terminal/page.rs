@@ -116,6 +116,34 @@ impl Page {
         self.out.push('\n');
     }
 
+    /// Ends a paragraph with one blank line, unless there is one already.
+    pub fn paragraph_break(&mut self) {
+        if !self.out.is_empty() && !self.out.ends_with("\n\n") {
+            self.blank();
+        }
+    }
+
+    /// The number of columns that a line may take.
+    pub fn width(&self) -> usize {
+        self.style.columns()
+    }
+
+    /// One line of padded cells, which is never wrapped.
+    pub fn line(&mut self, indent: usize, cells: &[Cell<'_>]) {
+        let mut line = " ".repeat(indent);
+        for cell in cells {
+            let text = escape(cell.text);
+            line.push_str(&paint(self.style.color, cell.tone, &text));
+            line.extend(std::iter::repeat_n(' ', cell.columns.saturating_sub(measure_text_width(&text))));
+        }
+        self.push_line(&line);
+    }
+
+    /// A paragraph beside one label, such as `Warning:`.
+    pub fn hanging(&mut self, indent: usize, tone: Tone, label: &str, text: &str) {
+        self.row(indent, &[cell(tone, label, 0)], Tone::Plain, text);
+    }
+
     /// A paragraph.
     pub fn text(&mut self, indent: usize, tone: Tone, text: &str) {
         self.row(indent, &[], tone, text);

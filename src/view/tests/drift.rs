@@ -59,6 +59,7 @@ fn status_of_a_cluster_that_is_well() {
 #[test]
 fn status_of_a_cluster_that_is_not() {
     assert_snapshot!(at_all_widths(|style| status_text(&unwell(), style)));
+    assert_snapshot!("verbose_status", verbose_status_text(&unwell(), Style::plain(100)));
 }
 
 #[test]
@@ -132,6 +133,7 @@ fn nothing_hidden_reaches_the_reader() {
     let drift = hostile();
     let texts = [
         status_text(&status, Style::plain(100)),
+        verbose_status_text(&status, Style::plain(100)),
         json_line(&status_json(&status)),
         drift_text(&drift, Style::plain(100)),
         json_line(&drift_json(&drift)),

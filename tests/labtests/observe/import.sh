@@ -24,7 +24,7 @@ imported() {
   cat "$WORK/$name/cluster.hcl"
   run_expect 0 "${IN_NET[@]}" "$QUORATE" "-chdir=$WORK/$name" plan -detailed-exitcode
   assert_contains "$OUT" "No changes."
-  run_expect 0 "${IN_NET[@]}" "$QUORATE" "-chdir=$WORK/$name" status
+  run_expect 0 "${IN_NET[@]}" "$QUORATE" "-chdir=$WORK/$name" status -verbose
   for host in h1 h2 h3; do assert_contains "$OUT" "$(unit_of "$host"), active (running), enabled"; done
   run_expect 0 "${IN_NET[@]}" "$QUORATE" "-chdir=$WORK/$name" drift -json
   assert_eq "$(json "$WORK/OUT" '[.drift.checks[] | select(.outcome != "holds") | .check] | unique | join(" ")')" "" "checks that were not made"

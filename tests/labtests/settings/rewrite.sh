@@ -63,7 +63,7 @@ done
 
 say "rewritten, and back"
 run_expect 0 quorate apply -auto-approve -var release=3.5.33 -var settings_policy=rewrite -var hold_before=no-return
-assert_contains "$OUT" "the spec says hold_before"
+assert_contains "$OUT" "the spec sets hold_before"
 run_expect 0 quorate rollback -auto-approve -var release=3.5.33 -var settings_policy=rewrite
 assert_eq "$(files)" "$before" "the files after the rollback"
 
@@ -82,7 +82,7 @@ for host in h1 h2 h3; do assert_contains "$(started_with "$host")" "NeedDaemonRe
 say "declared options"
 declared=(-var settings_policy=rewrite -var 'settings={"snapshot-count"="5000","log-level"="warn"}')
 run_expect 0 quorate apply -auto-approve -var release=3.5.33 "${declared[@]}"
-assert_contains "$OUT" "restarted on 3.5.33 with other options"
+assert_contains "$OUT" "restart on 3.5.33 with new options"
 for host in h1 h2; do assert_contains "$(started_with "$host")" --snapshot-count=5000; done
 assert_contains "$(started_with h1)" --log-level=warn
 assert_eq "$(on_host h2 systemctl show -P Environment "$UNIT")" "GOGC=70 ETCD_LOG_LEVEL=warn" "the variables of h2"

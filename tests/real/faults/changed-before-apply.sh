@@ -48,7 +48,7 @@ fi
 
 say "a binary that was kept"
 run_expect 0 quorate apply -auto-approve -var release=3.2.32
-assert_contains "$OUT" "Held after"
+assert_contains "$OUT" "Paused after"
 kept=$SPEC/members/.quorate/3.1.20/etcd
 mv "$kept" "$WORK/kept"
 printf '#!/bin/sh\n: >"%s/ran"\nexec "%s/kept" "$@"\n' "$WORK" "$WORK" >"$kept"
@@ -66,6 +66,6 @@ for member in m1 m2 m3; do
   mv "$SPEC/members/$member/new" "$SPEC/members/$member/etcd"
 done
 run_expect 0 quorate apply -auto-approve -var release=3.2.32
-assert_contains "$OUT" "Held after"
+assert_contains "$OUT" "Paused after"
 run_expect 0 quorate rollback -auto-approve -var release=3.2.32
 nothing_left 3.1.20

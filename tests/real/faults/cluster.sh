@@ -83,7 +83,7 @@ dies_in_the_soak() {
   member=$(in_hand)
   runs_version "$member" 3.2.32 || fail "$member does not run 3.2.32 in its soak"
   kill -9 "$(pid_of "$member")"
-  ended 1 "put back $member runs its old binary again"
+  ended 1 "reverted $member runs its old binary again"
   assert_eq "$(version_of "$member")" 3.1.20 "version of $member"
   others=$(grep -v "/$member/etcd" <<<"$before")
   assert_eq "$(running | grep -v "/$member/etcd")" "$others" "the other members' processes"
@@ -175,7 +175,7 @@ another_hangs() {
   other=$(pid_of "$(follower_but "$(in_hand)")")
   kill -STOP "$other"
   resume
-  wait_for 20 "a word on the wait" grep -qE "waits 1 s, at most .*, for: the members' answers" "$WORK/apply"
+  wait_for 20 "a word on the wait" grep -qE "waiting 1 s .* for: the members' answers" "$WORK/apply"
   kill -CONT "$other"
   ended 0 "cluster test is at 3.2.32"
 }

@@ -46,10 +46,10 @@ asked_to_stop_twice() {
   wait_for 10 "the first signal is noticed" grep -q '"stop-requested"' "$JOURNAL"
   # What was begun before it was noticed may be anything up to the start.
   kill -TERM "$CONTROLLER"
-  ended 143 "stopped at once, by a second SIGTERM" " apply -var release=3.2.32" "runs show $(basename "$(dirname "$JOURNAL")")"
-  grep -qE "^ *$ours (is down|was |serves)" "$WORK/apply" || fail "nothing of $ours in: $(tail -n 8 "$WORK/apply")"
+  ended 143 "aborted by a second SIGTERM" " apply -var release=3.2.32" "runs show $(basename "$(dirname "$JOURNAL")")"
+  grep -qE "^ *$ours (is down|was |is up)" "$WORK/apply" || fail "nothing of $ours in: $(tail -n 8 "$WORK/apply")"
   for member in m1 m2 m3; do
-    [[ $member == "$ours" ]] || grep -qE "^ *$member (not stopped by this run|serves)" "$WORK/apply" ||
+    [[ $member == "$ours" ]] || grep -qE "^ *$member (was not stopped by this run|is up)" "$WORK/apply" ||
       fail "nothing of $member in: $(tail -n 8 "$WORK/apply")"
   done
   assert_eq "$(jq -r 'select(.entry == "run-ended") | .entry' "$JOURNAL")" "" "the run's last line"
@@ -123,9 +123,9 @@ a_long_start() {
   member=$(in_hand)
   resume
   until pid=$(pid_of "$member") && [[ -n $pid ]] && kill -STOP "$pid"; do :; done
-  wait_for 60 "the wait is told" grep -qE "waits 1[0-9] s, at most .* for: .*$member" "$WORK/apply"
+  wait_for 60 "the wait is told" grep -qE "waiting 1[0-9] s .* for: .*$member" "$WORK/apply"
   kill -CONT "$pid"
-  ended 0 "Held after"
+  ended 0 "Paused after"
   assert_eq "$(put_back_members)" "" "members put back"
 }
 

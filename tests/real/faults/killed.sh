@@ -30,7 +30,7 @@ interrupted() {
   kill -INT "$RUN"
   run_ended 130
   member=$(jq -r 'select(.effect.operation.type == "stop") | .effect.member' "$(journal)" | sort -u)
-  assert_contains "$(cat "$WORK/run")" "at a safe place"
+  assert_contains "$(cat "$WORK/run")" "at a safe point"
   # A safe place: the member that was in hand is up again, on whichever binary.
   wait_for 5 "$member answers" answers "$member"
   for member in m1 m2 m3; do answers "$member" >/dev/null || fail "$member does not answer"; done

@@ -88,13 +88,13 @@ assert_eq "$(data_v3)" "$written" "data"
 
 say "two of three upgraded, and all down"
 run_expect 0 quorate apply -auto-approve -var release=3.2.32
-assert_contains "$OUT" "Held after"
+assert_contains "$OUT" "Paused after"
 stop_all
 run_expect 1 quorate rollback -auto-approve -var release=3.2.32
 assert_contains "$OUT$ERR" "starts the members as they are"
 run_expect 0 quorate apply -auto-approve -var release=3.2.32
 assert_contains "$OUT" "cluster test is started."
-assert_contains "$OUT" "3.2.32 is declared"
+assert_contains "$OUT" "to reach 3.2.32, which the spec declares"
 run_expect 0 quorate rollback -auto-approve -var release=3.2.32
 nothing_left 3.1.20
 assert_eq "$(data_v3)" "$written" "data"

@@ -16,11 +16,11 @@ well() {
   local before lead began took
   before=$(hosts)
   status 0
-  for word in "Cluster test: well. 3 members serve" "3 of 3 voters serve, 2 needed: 1 may fail" "3.2.32 declared" "cluster version 3.2.0" \
-    "etcd 3.2.32 · healthy" "behind the leader" "2.0 GB quota" "$SPEC/members/m1/etcd 3.2.32"; do
+  for word in "Cluster test is healthy: 3 of 3 members up" "3 of 3 voters up, 2 needed: tolerates 1 failure" "3.2.32 declared" "cluster version 3.2.0" \
+    "| 3.2.32 |" "| healthy |" "behind the leader" "2.0 GB quota" "$SPEC/members/m1/etcd 3.2.32"; do
     assert_contains "$OUT" "$word"
   done
-  assert_eq "$(grep -c '  leader ' "$WORK/OUT")" 1 "leaders"
+  assert_eq "$(grep -c '| leader ' "$WORK/OUT")" 1 "leaders"
   began=$(date +%s%N)
   status 0 -json
   took=$((($(date +%s%N) - began) / 1000000))
@@ -36,16 +36,16 @@ well() {
 not_well() {
   end_by_hand m3
   status 2
-  assert_contains "$OUT" "it serves, and 1 thing is not well."
-  assert_contains "$OUT" "2 of 3 voters serve, 2 needed: none may fail"
+  assert_contains "$OUT" "Cluster test is degraded: 2 of 3 members up"
+  assert_contains "$OUT" "2 of 3 voters up, 2 needed: tolerates no further failure"
   assert_contains "$OUT" "m3 on this machine: member-running (critical)"
-  assert_contains "$OUT" "DOWN"
+  assert_contains "$OUT" "| down "
   end_by_hand m2 KILL
   status 2 -json
   assert_eq "$(json "$WORK/OUT" '[.well, .status.quorum.serving, .status.quorum.may_fail, .status.leader] | tostring')" '[false,1,null,null]' "without quorum"
   assert_eq "$(json "$WORK/OUT" '[.status.wrong[].check] | unique | join(" ")')" "member-running members-healthy one-leader" "what is wrong"
   status 2
-  assert_contains "$OUT" "no quorum: it takes no writes."
+  assert_contains "$OUT" "has no quorum and rejects writes"
   start_by_hand m2
   start_by_hand m3
   wait_for 30 "all answer" all_answer

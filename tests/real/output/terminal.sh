@@ -74,7 +74,7 @@ resize() {
   in_tmux resize-window -t "$NAME" -x "$1" -y "$2"
   wait_for 60 "captures of $1x$2" looked_at "$1x$2"
 }
-looked_at() { [[ -e $PANE/status || $(grep -lE "^$1 " "$PANE"/seen/* | xargs grep -lE "$LEGEND" | wc -l) -ge $((3 * LEAST_CAPTURES)) ]]; }
+looked_at() { [[ -e $PANE/status || $(grep -lE "^$1 " "$PANE"/seen/* | xargs grep -lE "$MEMBER" | wc -l) -ge $((3 * LEAST_CAPTURES)) ]]; }
 
 # ended STATUS: the command in the pane ends so, and the terminal is as it was.
 ended() {
@@ -93,23 +93,20 @@ ended() {
   nothing_live_is_left
 }
 
-# How live rows begin: a spinner and the step, how long it took so far, what the letters mean, a member's strip, or what is
-# said of it before there is one.
+# How live rows begin: a spinner and the step, the elapsed time, or a member.
 SPINNER='^[^ []( [[][0-9]+/[0-9]+[]] (m[0-9]+: )?)'
 TIME='^ +[0-9]+ (s|min|h)( [0-9]+ (s|min))? of about '
-LEGEND='^ +[.] answered'
-STRIP='^ +m[0-9]+ +[.oOx-]+( |$)'
-STATE='^ +m[0-9]+  (runs|done|down|stopping|starting|comes|hand-over)'
+MEMBER='^  m[0-9]+  [a-z]'
 
 # Not even a part of it, wherever it stands.
 nothing_live_is_left() {
   local left
-  left=$(grep -nE "$SPINNER|$TIME|[.] answered  o|not answered  - not|O 0\.5 s or|$STRIP|$STATE|[-.oOx]{4,} [0-9.]+ m?s *$" "$PANE/all" || true)
+  left=$(grep -nE "$SPINNER|$TIME|$MEMBER|responds in|no response (for|yet)|healthy, soaking" "$PANE/all" || true)
   assert_eq "$left" "" "live lines that are left"
 }
 
-# What is live stands at the bottom of each capture, in one piece: one line for each place where something goes on, what the
-# letters mean, and one line of each member; none of them broken. After a change of the size that holds as soon as it is drawn anew.
+# What is live stands at the bottom of each capture, in one piece: one line for each place where something goes on, and
+# one line of each member; none of them broken. After a change of the size that holds as soon as it is drawn anew.
 # A capture may find the terminal in the middle of what it was sent; the one after it does not.
 # seen_whole [SIZE...]: and there are captures with the members in each of these sizes.
 seen_whole() {
@@ -130,7 +127,7 @@ seen_whole() {
   done
   local seen=()
   for size in "$@"; do
-    seen+=("$size $({ grep -lE "^$size " "$PANE"/seen/* || true; } | xargs -r grep -lE "$LEGEND" | wc -l)")
+    seen+=("$size $({ grep -lE "^$size " "$PANE"/seen/* || true; } | xargs -r grep -lE "$MEMBER" | wc -l)")
     [[ ${seen[-1]#* } -ge $LEAST_CAPTURES ]] || fail "captures with the members: ${seen[*]}"
   done
   [[ $# == 0 ]] || echo "note: captures with the members: ${seen[*]}; not drawn anew yet: $torn, half drawn: $half"
@@ -138,7 +135,7 @@ seen_whole() {
 
 # torn FILE: what is not as it has to be in a capture.
 torn() {
-  awk -v spinner="$SPINNER" -v time="$TIME" -v legend="$LEGEND" -v strip="$STRIP" -v state="$STATE" '
+  awk -v spinner="$SPINNER" -v time="$TIME" -v member="$MEMBER" '
     NR == 1 { next }
     # What is done may need a second row.
     second && /^    [^ ]/ { second = 0; next }
@@ -146,53 +143,41 @@ torn() {
     $0 ~ spinner {
       live = second = 1
       match($0, spinner)
-      if (legends || names || seen[substr($0, 2, RLENGTH)]++) print "twice, or not above the members: " $0
+      if (names || seen[substr($0, 2, RLENGTH)]++) print "twice, or not above the members: " $0
       next
     }
-    $0 ~ time { live = 1; if (legends || names) print "not above the members: " $0; next }
-    $0 ~ legend { live = 1; if (legends++ || names) print "twice, or not above the members: " $0; next }
-    $0 ~ strip { live = 1; names = names " " $1; next }
-    $0 ~ state { live = 1; without = without " " $1; next }
+    $0 ~ time { live = 1; if (names) print "not above the members: " $0; next }
+    $0 ~ member { live = 1; names = names " " $1; next }
     live && NF { print "below what is live: " $0 }
-    END {
-      if (names != (legends ? " m1 m2 m3" : "")) print "members:" names
-      if (without && (legends || without != " m1 m2 m3")) print "members without strips:" without
-    }' "$1"
+    END { if (names && names != " m1 m2 m3") print "members:" names }' "$1"
 }
 
 # said_once PATTERN: exactly one line is like this, from its beginning to its end.
 said_once() { assert_eq "$(grep -cE -- "^$1 *\$" "$PANE/all")" 1 "lines like '$1' in $(sed -n '/^run /,$p' "$PANE/all")"; }
 
-# Nothing that was said is drawn over, cut or joined: each step, and each thing that was done to a member, by the journal.
+# Each finished step has exactly one line, which is not drawn over, cut or joined.
 all_that_was_said_stands() {
-  local step member pid took='\([0-9.]+ m?s\)'
+  local step steps=0
   while read -r step; do
-    said_once "\\[$step/8\\] [^:]*: ready(, after a wait of [0-9.]+ m?s)?(; m[0-9] leads)?"
-    said_once "\\[$step/8\\] [^:]*: done(, after a wait of [0-9.]+ m?s)?"
+    said_once "\\[$step/8\\] [^:]*: done in [0-9.]+ m?s"
+    steps=$((steps + 1))
   done < <(jq -r 'select(.entry == "step-done") | .step' "$(journal)")
-  while read -r member pid; do
-    said_once "\\[[0-9]/8\\] $member: stopped in [0-9.]+ m?s $took"
-    said_once "\\[[0-9]/8\\] $member: rollback point $SPEC/members/$member/data.quorate-[^ ]*: [0-9]+ [KM]B, raft index [0-9,]+ $took"
-    said_once "\\[[0-9]/8\\] $member: $SPEC/members/$member/etcd is 3.2.32 now $took"
-    said_once "\\[[0-9]/8\\] $member: started, pid $pid $took"
-  done < <(jq -r 'select(.entry == "outcome" and .effect.operation.type == "start" and .result.result == "done") |
-    "\(.effect.member) \(.result.detail.pid)"' "$(journal)")
+  assert_eq "$(grep -E '^\[[0-9]/8\] ' "$PANE/all" | grep -cv '\] clients: ')" "$steps" "lines about steps"
 }
 
-# the_summary_stands_below COLUMNS: it is the last that is said, whole, and laid out for so many columns.
+# the_summary_stands_below COLUMNS: the summary follows the steps, is laid out for that width, and ends with the outcome.
 the_summary_stands_below() {
-  local summary label
-  summary=$(sed -n '/^Done in /,$p' "$PANE/all")
-  for label in run 'done' clients backup rollback logs report; do
+  local summary label line
+  summary=$(sed -n '/^  clients/,$p' "$PANE/all")
+  for label in clients backup kept report; do
     grep -qE "^  $label +" <<<"$summary" || fail "no '$label' in the summary: $summary"
   done
-  said_once '  run +[0-9T]+Z-[0-9a-f]+'
-  if grep -qE '^(\[|run )' <<<"$summary"; then fail "more is said after the summary: $summary"; fi
-  # What has no paths in it.
-  local line
+  if grep -qE '^(\[|run )' <<<"$summary"; then fail "progress lines follow the summary: $summary"; fi
+  [[ $(squeezed "$summary") == *" Done in "*": cluster test is at 3.2.32. " ]] || fail "the outcome is not last: $summary"
+  # These rows hold no paths, so they are wrapped.
   while read -r line; do
     [[ ${#line} -le $1 ]] || fail "longer than $1 columns: $line"
-  done < <(sed -n '/^  done /,/^  backup /p' <<<"$summary" | sed 's/·/-/g; $d')
+  done < <(sed -n '1,/^  backup /p' <<<"$summary" | sed '$d')
 }
 
 # The screen is never cleared, nor left for another, no line is erased before it is written anew, and a redraw erases nothing
@@ -232,7 +217,7 @@ ctrl_c_as_a_key() {
   ended 130
   seen_whole
   all_that_was_said_stands
-  said_once 'SIGINT: the operation in hand is brought to a safe end, then the run stops; once more stops it at once'
+  said_once 'SIGINT: stopping at the next safe point; send it again to stop immediately'
   assert_eq "$(running | wc -l)" 3 "members that run"
   local member
   for member in m1 m2 m3; do wait_for 20 "$member serves" answers "$member"; done
@@ -276,9 +261,9 @@ ctrl_c_twice() {
   in_tmux send-keys -t twice C-c
   ended 130
   local said member
-  said=$(squeezed "$(sed -n '/stopped at once/,$p' "$PANE/all")")
+  said=$(squeezed "$(sed -n '/aborted by a second/,$p' "$PANE/all")")
   for member in m1 m2 m3; do
-    [[ $said =~ \ $member\ (serves|is\ down|was\ |not\ stopped) ]] || fail "in which state $member is: $(tail -n 30 "$PANE/all")"
+    [[ $said =~ \ $member\ (is\ up|is\ down|was\ ) ]] || fail "in which state $member is: $(tail -n 30 "$PANE/all")"
   done
 }
 

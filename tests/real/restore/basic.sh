@@ -33,7 +33,7 @@ both_of_3_1() {
   restore 3.1.20
   restored 3.1.20 "$v3" "$v2"
   [[ $(cluster_id3 m1) != "$id" ]] || fail "the restored cluster has the id of the old one"
-  assert_contains "$RESTORED" "hold what the backup holds"
+  assert_contains "$RESTORED" "matches the backup"
   assert_contains "$RESTORED" "restore-loses-writes"
 
   say "again, from the same backup, by its path, over what was restored"

@@ -38,7 +38,7 @@ on_the_way_down() {
   put_data_v3
   # It is held with some members down a minor, and etcd told to go there.
   run_expect 0 quorate apply -auto-approve -var release=3.5.33
-  assert_contains "$OUT" "Held after"
+  assert_contains "$OUT" "Paused after"
   keys=$(own_v3 m1)
   backup_now 3.5.33
   run_expect 0 quorate restore -auto-approve -var release=3.6.14 "$BACKUP"

@@ -19,7 +19,7 @@ back_and_up() {
   assert_contains "$OUT" "Nothing to roll back."
   for api in "$@"; do start_writer "w${from//./}$api" "$(endpoints)" --api "$api"; done
   run_expect 0 quorate apply -auto-approve -var "release=$to" -var hold_before=no-return
-  assert_contains "$OUT" "the spec says hold_before"
+  assert_contains "$OUT" "the spec sets hold_before"
 
   # A member that is on the new binary and down goes first.
   done_first=$(jq -r 'select(.entry == "intent" and .effect.operation.type == "stop") | .effect.member' "$(journal)" | sed -n 1p)
@@ -27,8 +27,8 @@ back_and_up() {
   wait_for 30 "a leader without $done_first" rollback_is_planned
   run_expect 0 quorate rollback -auto-approve -var "release=$to"
   note_done
-  assert_contains "$OUT" "$done_first: down now, $to -> $from"
-  assert_contains "$OUT" "the data of 3 members is equal, every key read"
+  assert_contains "$OUT" "$done_first: down, $to -> $from"
+  assert_contains "$OUT" "data is consistent on 3 members, compared key by key"
   at_version "$from"
   for api in "$@"; do
     stop_writer "w${from//./}$api"
@@ -61,7 +61,7 @@ saved() {
   run_expect 0 quorate apply "$WORK/back.plan"
   at_version 3.1.20
   run_expect 1 quorate apply "$WORK/back.plan"
-  assert_contains "$OUT$ERR" "another state of the cluster"
+  assert_contains "$OUT$ERR" "has changed since the plan was saved"
   "$TESTS/cluster/stop" "$SPEC"
 }
 

@@ -47,7 +47,7 @@ finished() {
   else
     run_expect 0 quorate rollback -points -auto-approve -var release=3.2.32
   fi
-  assert_contains "$OUT" "the data of 3 members is equal, every key read"
+  assert_contains "$OUT" "data is consistent on 3 members, compared key by key"
   at_version 3.1.20
   end_sequence
   members_hold_the_same v3

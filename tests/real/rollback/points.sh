@@ -28,7 +28,7 @@ up_and_back() {
   assert_eq "$(json "$WORK/OUT" '.type, .points_missing, (.points.set.members | length), .restore.id != null' | xargs)" "rollback-choices [] 3 true"
   run_expect 0 quorate rollback -points -auto-approve -var "release=$to"
   note_done
-  assert_contains "$OUT" "the data of 3 members is equal, every key read"
+  assert_contains "$OUT" "data is consistent on 3 members, compared key by key"
   end_sequence
   at_version "$from"
   members_hold_the_same "$api"
@@ -79,7 +79,7 @@ cycles() {
   run_expect 0 quorate apply -auto-approve -var "release=$2"
   rm -rf "$SPEC/.quorate/runs" "$SPEC/.quorate/backups"
   run_expect 1 quorate rollback -auto-approve -var "release=$2"
-  assert_contains "$OUT" "this state knows of none"
+  assert_contains "$OUT" "the state has no backup from before"
   # One point was run on, or is gone: then there is no such way any more.
   local point
   point=$(find "$SPEC/members/m2" -maxdepth 1 -name "data.quorate-*-v$1" | sort | tail -n 1)

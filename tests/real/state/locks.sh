@@ -2,7 +2,7 @@
 # Two people cannot collide: a second apply is refused from the same state and
 # from another one, and told who is at work since when; commands that only look
 # are not. A lock goes with its holder, also by kill -9: then apply works at once.
-# A lock that is lost in the middle of a run ends it at a safe place.
+# A lock that is lost in the middle of a run ends it at a safe point.
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh
@@ -20,7 +20,7 @@ all_answer() {
 refused_by_lock() {
   local word
   run_expect 1 quorate apply -auto-approve -var release=3.2.32
-  for word in "$(id -un)" "$(cat /proc/sys/kernel/hostname)" "process $RUN" "since 20" "quorate apply" "do:" "$@"; do
+  for word in "$(id -un)" "$(cat /proc/sys/kernel/hostname)" "process $RUN" "since 20" "quorate apply" "Fix:" "$@"; do
     assert_contains "$ERR" "$word"
   done
 }

@@ -190,7 +190,7 @@ full_disk() {
   fill "$state"
   run_expect 1 quorate apply "$WORK/full.plan"
   assert_contains "$ERR" "No space left on device"
-  assert_contains "$ERR" "do: make the state directory writable"
+  assert_contains "$ERR" "Fix: make the state directory writable"
   assert_eq "$(running)" "$before" "processes after a refusal"
   rm "$state/fill"
   # Room for a whole run is set aside when it begins: a disk that fills up after that stops nothing.

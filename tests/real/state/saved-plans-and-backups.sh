@@ -86,7 +86,7 @@ by_saved_plan() {
   as_schemas_say "$saved"
   the_plan >"$WORK/planned"
   # Without the spec's variables, in another folder: the plan is all it takes.
-  run_expect 0 "$QUORATE" show "$saved"
+  run_expect 0 "$QUORATE" show -verbose "$saved"
   diff <(the_plan) "$WORK/planned" || fail "show differs from plan"
   run_expect 0 "$QUORATE" show -json "$saved"
   assert_eq "$(jq -r '[.type, .plan.summary.to] | join(" ")' "$WORK/OUT")" "plan $to" "show -json"

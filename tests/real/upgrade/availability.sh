@@ -17,20 +17,19 @@ declare_rollout() {
 # of_journal FILTER: what jq makes of all lines of the newest journal.
 of_journal() { jq -rs "$1" "$(journal)"; }
 
-# On a terminal: a strip for each member, redrawn, and the summary after it.
-an_upgrade_draws_a_strip_on_a_terminal() {
+# On a terminal: a live line for each member, redrawn, and the summary after it.
+an_upgrade_shows_responses_on_a_terminal() {
   local said command
   printf -v command 'stty rows 50 cols 100; exec env TERM=xterm %q -chdir=%q apply -auto-approve -var release=3.2.32' "$QUORATE" "$SPEC"
   script -qec "$command" "$WORK/screen" >/dev/null </dev/null || fail "apply on a terminal: $(tail -n 30 "$WORK/screen")"
   # What is drawn, without its escape codes.
   said=$(sed 's/\x1b\[[0-9;?]*[A-Za-z]//g' "$WORK/screen" | tr '\r' '\n')
-  assert_contains "$said" ". answered  o 0.1 s"
   local member
   for member in m1 m2 m3; do
-    grep -qE "^ +$member +[.oOx-]*\.\.[.oOx-]* " <<<"$said" || fail "no strip of $member on the terminal"
+    grep -qE "^ +$member  .* responds in [0-9]" <<<"$said" || fail "no live line of $member on the terminal"
   done
   grep -qE '^  clients +[0-9,]+ reads through 3 members' <<<"$said" || fail "no figures in the summary"
-  assert_contains "$said" "longest stall of the cluster"
+  assert_contains "$said" "longest cluster-wide stall"
 }
 
 # By step, and of all of it; of every member. The key that is read is not made.
@@ -64,7 +63,7 @@ a_stall_that_is_too_long_ends_the_run_with_nobody_down() {
   run_ended 1
   local said
   said=$(squeezed "$(cat "$WORK/run")")
-  assert_contains "$said" "no member answered for"
+  assert_contains "$said" "no member responded for"
   assert_contains "$said" "apply -var release=3.3.27\` goes on with what is left"
   assert_contains "$said" "quorate -chdir=$SPEC rollback"
   assert_eq "$(running | wc -l)" 3 "members that run"
@@ -99,7 +98,7 @@ an_election_that_takes_too_long_ends_the_run_safely() {
   run_expect 1 quorate apply -auto-approve -var release=2.2.5
   local said
   said=$(squeezed "$OUT$ERR")
-  assert_contains "$said" "no member answered for"
+  assert_contains "$said" "no member responded for"
   assert_contains "$said" "max_stall"
   assert_contains "$said" 'apply -var release=2.2.5` goes on with what is left'
   assert_contains "$said" "quorate -chdir=$SPEC rollback"
@@ -122,7 +121,7 @@ use_process_spec terminal 'verify = "hash"'
 apply 3.1.20
 put_data_v3
 say "3.1.20 -> 3.2.32 on a terminal"
-an_upgrade_draws_a_strip_on_a_terminal
+an_upgrade_shows_responses_on_a_terminal
 the_run_has_its_figures
 say "3.2.32 -> 3.3.27, members frozen, then by writes"
 a_stall_that_is_too_long_ends_the_run_with_nobody_down

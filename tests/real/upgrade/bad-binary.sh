@@ -16,9 +16,9 @@ put_back() {
   run_expect 1 quorate apply -auto-approve -var release=3.2.32 -var "releases=$WORK/$how" -var ready_timeout=4s
   first=$(jq -r 'select(.entry == "intent" and .effect.operation.type == "stop") | .effect.member' "$(journal)" | sort -u)
   assert_eq "$(wc -l <<<"$first")" 1 "members that were stopped: $first"
-  assert_contains "$OUT" "put back $first runs its old binary again"
+  assert_contains "$OUT" "reverted $first runs its old binary again"
   assert_contains "$OUT" "$log_line"
-  assert_contains "$OUT" ", member $first: "
+  assert_contains "$OUT" ", upgrade $first: "
   others=$(grep -v "/$first/etcd" <<<"$before")
   assert_eq "$(running | grep -v "/$first/etcd")" "$others" "the other members' processes"
   wait_for 10 "$first answers" answers "$first"

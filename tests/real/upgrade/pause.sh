@@ -66,15 +66,15 @@ journal_reaches "$RUN" 2 "$(entry_of intent stop)"
 kill -INT "$RUN"
 run_ended 130
 assert_eq "$(versions)" "1 3.1.20 2 3.2.32"
-plan_says 'the run stops here (hold_before = "no-return")'
+plan_says 'the run pauses here (hold_before = "no-return")'
 # A saved plan may be applied anywhere; what goes on from it needs the spec.
 run_expect 0 quorate plan -var release=3.2.32 "-out=$WORK/saved"
 run_expect 0 "$QUORATE" apply "$WORK/saved"
-assert_contains "$OUT" "Held after"
+assert_contains "$OUT" "Paused after"
 assert_contains "$OUT" "quorate -chdir=$(cd "$SPEC" && pwd -P) apply -var release=3.2.32"
 assert_eq "$(versions)" "1 3.1.20 2 3.2.32" "after the hold"
 # What was staged by the run before is not sent again, nor said to be.
 assert_eq "$(jq -c 'select(.effect.effect == "stage" and .entry == "outcome") | .result.detail | [.bytes, .already_there]' "$(journal)")" "[0,1]"
 held=$(basename "$(dirname "$(journal)")")
-plan_says "run $held was held here"
+plan_says "run $held paused here"
 apply 3.2.32

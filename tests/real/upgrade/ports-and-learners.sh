@@ -21,7 +21,7 @@ http_ports() {
   done
   ! curl -fsS -m 2 -o /dev/null "$(endpoint m1)/version" 2>/dev/null || fail "HTTP is where it was"
   wait_for 30 "all are told to be well" is_well
-  assert_contains "$(cat "$WORK/status")" "3 of 3 voters serve"
+  assert_contains "$(cat "$WORK/status")" "3 of 3 voters up"
   run_expect 0 quorate plan -detailed-exitcode -var release=3.5.33
   run_expect 0 quorate apply -auto-approve -var release=3.6.14
   note_done "3.6.14: "

@@ -72,7 +72,7 @@ stale() {
   local before
   before=$(running)
   run_expect 1 quorate apply "$WORK/saved"
-  assert_contains "$OUT$ERR" "made for another state of the cluster"
+  assert_contains "$OUT$ERR" "has changed since the plan was saved"
   assert_contains "$OUT$ERR" "$1"
   assert_eq "$(running)" "$before" "processes after a refusal"
 }

@@ -35,7 +35,7 @@ a_new_binary_does_not_come_up() {
   assert_eq "$(wc -l <<<"$first")" 1 "members that were stopped: $first"
   was=$(jq -r 'select(.entry == "outcome" and .effect.effect == "put-back") | .result.detail.kind' "$(journal)")
   assert_eq "$was" readded "how it was put back"
-  assert_contains "$OUT" "has joined it again with its old binary, empty"
+  assert_contains "$OUT" "and added again, empty, with its old binary"
   set_aside "$first"
   three_members
   others=$(grep -v "/$first/etcd" <<<"$before")
@@ -55,7 +55,7 @@ two_up_and_back() {
   run_expect 0 quorate plan -var release=3.0.17
   assert_contains "$OUT" "goes back to 2.3 without its data"
   run_expect 0 quorate apply -auto-approve -var release=3.0.17 -var hold_before=no-return
-  assert_contains "$OUT" "the spec says hold_before"
+  assert_contains "$OUT" "the spec sets hold_before"
   assert_eq "$(stopped | wc -l)" 2 "members that were stopped"
   run_expect 0 quorate rollback -auto-approve -var release=3.0.17
   note_done "two back: "
@@ -122,7 +122,7 @@ the_last_one_does_not_come_up() {
 points_of_all() {
   run_expect 0 quorate rollback -points -auto-approve -var release=3.0.17
   note_done "by the rollback points: "
-  assert_contains "$OUT" "the data of 3 members is equal, every key read"
+  assert_contains "$OUT" "data is consistent on 3 members, compared key by key"
   at_version 2.3.8
   assert_eq "$(data_v2 "$(endpoint m2)")" "$V2" "v2 data"
 }

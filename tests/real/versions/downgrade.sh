@@ -75,7 +75,7 @@ say "down, killed twice"
 start_writer down "$(endpoints)" --api v3
 run_expect 2 quorate plan -detailed-exitcode -var release=3.5.33
 assert_contains "$OUT" "3.7.1 -> 3.6.14 -> 3.5.33"
-assert_contains "$OUT" "etcd is told to go down to 3.6"
+assert_contains "$OUT" "enable the downgrade to 3.6"
 killed 3.5.33 has outcome enable-downgrade 1
 assert_eq "$(each_version etcdserver)" "3 3.7.1" "versions after it was told"
 assert_eq "$(backup_tools)" 3.7.1 "tools of the backup before it was told"
@@ -95,7 +95,7 @@ assert_eq "$(each_version storage)" "3 3.6.0" "storage versions"
 say "down, and a change of mind after one member"
 killed 3.5.33 has outcome start 1
 apply 3.6.14
-assert_contains "$APPLIED" "etcd does not go down to 3.5 any more"
+assert_contains "$APPLIED" "the downgrade to 3.5 is cancelled"
 at_version 3.6.14
 say "and before the first"
 killed 3.5.33 has outcome enable-downgrade 1

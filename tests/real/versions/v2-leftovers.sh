@@ -33,7 +33,7 @@ with_own_modules() {
 fails_without() {
   with_own_modules run_expect 1 quorate apply -auto-approve -var "release=$1"
   assert_contains "$OUT$ERR" "$2"
-  assert_contains "$OUT$ERR" "What to do says \`quorate explain leftover-v2-entries-${1%.*}\`"
+  assert_contains "$OUT$ERR" "For the fix, see \`quorate explain leftover-v2-entries-${1%.*}\`"
   assert_eq "$(jq -r 'select(.entry == "run-ended") | .ending.rolled_back != null' "$(journal)")" true "a member was put back"
   assert_eq "$(running | wc -l)" 3 "members that run"
 }
@@ -145,7 +145,7 @@ with_v2_keys() {
   run_expect 0 quorate apply -auto-approve -var release=3.6.14 -var settings_policy=rewrite -var v2_content=delete
   stop_writer keys
   assert_contains "$OUT" "1 key of the v2 API (\"/left\") is in the members' data, and no API shows it"
-  assert_contains "$OUT" "1 key of the v2 API was deleted"
+  assert_contains "$OUT" "deleted 1 v2 key"
   at_version 3.6.14
 }
 
@@ -164,7 +164,7 @@ with_v2_keys_out_of_sight() {
   apply 3.5.33 -var settings_policy=rewrite -var 'settings={ snapshot-count = "2000", enable-v2 = "true" }'
   assert_contains "$(curl -fsS -m 5 "$(endpoint m2)/v2/keys/left")" '"value":"x"'
   run_expect 0 quorate apply -auto-approve -var release=3.6.14 -var settings_policy=rewrite -var v2_content=delete
-  assert_contains "$OUT" "1 key of the v2 API was deleted"
+  assert_contains "$OUT" "deleted 1 v2 key"
   at_version 3.6.14
 }
 
@@ -199,7 +199,7 @@ given_up() {
   start_writer given_up "$(endpoints)" --api v3
   run_expect 0 quorate apply -auto-approve "${given[@]}"
   stop_writer given_up
-  assert_contains "$OUT" "3 keys of the v2 API were deleted"
+  assert_contains "$OUT" "deleted 3 v2 keys"
   at_version 3.6.14
   run_expect 0 quorate plan -detailed-exitcode "${given[@]}"
   runs=("$SPEC"/.quorate/backups/*/manifest.json)

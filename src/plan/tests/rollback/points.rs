@@ -43,7 +43,7 @@ fn a_backup_that_is_kept_is_named() {
         "{refused:?}"
     );
     let choices = back(completed("3.1.20", "3.2.32")).to("3.1.20").backed_up_on("3.1.20").choices();
-    assert!(choices.contains("a restore of the last backup from before all members ran 3.2.32"), "{choices}");
+    assert!(choices.contains("restore the last backup taken before all members ran 3.2.32"), "{choices}");
 }
 
 #[test]
@@ -80,7 +80,7 @@ fn points_of_a_cluster_that_is_down_are_right_as_well() {
 fn points_from_before_a_restore_are_no_way_back() {
     let restored = completed("3.1.20", "3.2.32").every_etcd(|etcd| etcd.cluster_id = ClusterId(7));
     let said = back(restored.clone()).to("3.1.20").by_points().refused(&["rollback-points"]);
-    assert!(said.contains("the cluster is 7 now"), "{said}");
+    assert!(unwrapped(&said).contains("the cluster is 7 now"), "{said}");
     // Upgraded again after it: the new points are, but not with an old one among them.
     let again = points(restored, "3.1.20", &[("m1", 51, 30), ("m3", 52, 31), ("m2", 53, 32)]);
     let of_now = |facts: &mut MemberFacts| facts.data_dir.rollback_points[1].cluster_id = Some(ClusterId(7));

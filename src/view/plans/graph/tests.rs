@@ -1,4 +1,4 @@
-//! Both languages read back by small parsers that take nothing but what is written here.
+//! Parses both graph languages with strict parsers that accept only what the renderer should write.
 
 use std::collections::BTreeSet;
 
@@ -10,22 +10,22 @@ use crate::units::escape::is_hidden;
 use crate::view::testing::fixtures;
 use crate::view::testing::hostile::{HOSTILE, climb, hostile_everywhere};
 
-/// What a graph holds, whatever its language.
+/// The contents of a graph in either language.
 #[derive(Debug, Default, PartialEq, Eq)]
-struct Read {
+struct Parsed {
     frames: Vec<String>,
-    /// Id and label, in the order of the text.
+    /// ID and label, in source order.
     nodes: Vec<(String, String)>,
     arrows: Vec<(String, String)>,
     undos: Vec<(String, String, String)>,
 }
 
-fn caught(pattern: &str, line: &str) -> Option<Vec<String>> {
+fn captures(pattern: &str, line: &str) -> Option<Vec<String>> {
     let found = Regex::new(&format!("^{pattern}$")).unwrap().captures(line)?;
     Some(found.iter().skip(1).flatten().map(|part| part.as_str().to_owned()).collect())
 }
 
-/// A label as it is drawn, its lines joined by spaces.
+/// The rendered label, with its lines joined by spaces.
 fn drawn_mermaid(label: &str) -> String {
     let number = Regex::new("#([0-9]+);").unwrap();
     let text = label.replace("<br/>", " ");
@@ -38,33 +38,33 @@ fn drawn_mermaid(label: &str) -> String {
     decoded.into_owned()
 }
 
-fn read_mermaid(text: &str) -> Read {
-    let mut read = Read::default();
+fn read_mermaid(text: &str) -> Parsed {
+    let mut read = Parsed::default();
     let mut lines = text.lines();
     let label = "\"([^\"]*)\"";
     assert_eq!(lines.next(), Some("---"));
-    assert!(caught(&format!("title: {label}"), lines.next().unwrap()).is_some());
+    assert!(captures(&format!("title: {label}"), lines.next().unwrap()).is_some());
     assert_eq!((lines.next(), lines.next()), (Some("---"), Some("flowchart TB")));
     let mut open = 0;
     for line in lines {
         let line = line.trim_start();
         let node = [r"\(\[X\]\)", r"\[X\]", r"\{\{X\}\}"]
             .iter()
-            .find_map(|shape| caught(&format!("([a-z0-9_]+){}", shape.replace('X', label)), line));
-        if let Some(frame) = caught(&format!(r"subgraph rung[0-9]+\[{label}\]"), line) {
+            .find_map(|shape| captures(&format!("([a-z0-9_]+){}", shape.replace('X', label)), line));
+        if let Some(frame) = captures(&format!(r"subgraph rung[0-9]+\[{label}\]"), line) {
             read.frames.push(drawn_mermaid(&frame[0]));
             open += 1;
         } else if let Some(node) = node {
             read.nodes.push((node[0].clone(), drawn_mermaid(&node[1])));
-        } else if let Some(arrow) = caught("([a-z0-9_]+) --> ([a-z0-9_]+)", line) {
+        } else if let Some(arrow) = captures("([a-z0-9_]+) --> ([a-z0-9_]+)", line) {
             read.arrows.push((arrow[0].clone(), arrow[1].clone()));
-        } else if let Some(undo) = caught(&format!(r"([a-z0-9_]+) -\.->\|{label}\| ([a-z0-9_]+)"), line) {
+        } else if let Some(undo) = captures(&format!(r"([a-z0-9_]+) -\.->\|{label}\| ([a-z0-9_]+)"), line) {
             read.undos.push((undo[0].clone(), undo[2].clone(), drawn_mermaid(&undo[1])));
         } else if line == "end" {
             open -= 1;
         } else {
             let known = line == "direction TB" || line.starts_with("classDef noReturn fill:#");
-            assert!(known || caught("class [a-z0-9_,]+ noReturn", line).is_some(), "{line}");
+            assert!(known || captures("class [a-z0-9_,]+ noReturn", line).is_some(), "{line}");
         }
     }
     assert_eq!(open, 0);
@@ -89,26 +89,26 @@ fn drawn_dot(label: &str) -> String {
     out.replace("&amp;", "&").trim_end().to_owned()
 }
 
-fn read_dot(text: &str) -> Read {
-    let mut read = Read::default();
+fn read_dot(text: &str) -> Parsed {
+    let mut read = Parsed::default();
     let label = r#""((?:[^"\\]|\\.)*)""#;
     let mut open = 0;
     for line in text.lines() {
         let line = line.trim_start();
         let own = r##"shape=(?:box|hexagon)(?:, style=rounded|, color="#b35900", penwidth=3)?"##;
-        if let Some(node) = caught(&format!(r"([a-z0-9_]+) \[{own}, label={label}\];"), line) {
+        if let Some(node) = captures(&format!(r"([a-z0-9_]+) \[{own}, label={label}\];"), line) {
             read.nodes.push((node[0].clone(), drawn_dot(&node[1])));
-        } else if let Some(arrow) = caught("([a-z0-9_]+) -> ([a-z0-9_]+);", line) {
+        } else if let Some(arrow) = captures("([a-z0-9_]+) -> ([a-z0-9_]+);", line) {
             read.arrows.push((arrow[0].clone(), arrow[1].clone()));
         } else if let Some(undo) =
-            caught(&format!(r"([a-z0-9_]+) -> ([a-z0-9_]+) \[style=dashed, constraint=false, label={label}\];"), line)
+            captures(&format!(r"([a-z0-9_]+) -> ([a-z0-9_]+) \[style=dashed, constraint=false, label={label}\];"), line)
         {
             read.undos.push((undo[0].clone(), undo[1].clone(), drawn_dot(&undo[2])));
-        } else if line == "digraph plan {" || caught(r"subgraph cluster_[0-9]+ \{", line).is_some() {
+        } else if line == "digraph plan {" || captures(r"subgraph cluster_[0-9]+ \{", line).is_some() {
             open += 1;
         } else if line == "}" {
             open -= 1;
-        } else if let Some(title) = caught(&format!("label={label};"), line) {
+        } else if let Some(title) = captures(&format!("label={label};"), line) {
             if open == 2 {
                 read.frames.push(drawn_dot(&title[0]));
             }
@@ -122,15 +122,15 @@ fn read_dot(text: &str) -> Read {
     read
 }
 
-/// Reads both, which must say the same, and checks what holds for every plan.
-fn check(plan: &Plan) -> Read {
+/// Checks that both languages describe the same graph, and that it is well formed.
+fn check(plan: &Plan) -> Parsed {
     let texts = [GraphKind::Mermaid, GraphKind::Dot].map(|kind| plan_graph(plan, kind));
     assert!(texts.iter().all(|text| !text.chars().any(|c| c != '\n' && is_hidden(c))));
     let read = read_mermaid(&texts[0]);
     assert_eq!(read, read_dot(&texts[1]));
     let ids: BTreeSet<&str> = read.nodes.iter().map(|(id, _)| id.as_str()).collect();
     assert_eq!(ids.len(), read.nodes.len());
-    // One way through all of them, in the order in which they stand.
+    // The arrows connect all nodes in source order.
     let order: Vec<(String, String)> =
         read.nodes.windows(2).map(|pair| (pair[0].0.clone(), pair[1].0.clone())).collect();
     assert_eq!(read.arrows, order);
@@ -170,31 +170,31 @@ fn every_plan_is_a_graph_of_its_steps() {
 }
 
 #[test]
-fn the_line_stands_right_before_the_step_that_completes() {
+fn the_point_of_no_return_precedes_the_last_member() {
     let read = check(&fixtures::upgrade());
     let line = read.nodes.iter().position(|node| node.0 == "r1line").unwrap();
-    assert!(read.nodes[line].1.starts_with("point of no return") && read.nodes[line + 1].1.starts_with("6 member"));
+    assert!(read.nodes[line].1.starts_with("point of no return") && read.nodes[line + 1].1.starts_with("6 upgrade"));
 }
 
 #[test]
-fn rungs_that_follow_have_frames_of_their_own() {
+fn later_rungs_have_their_own_frames() {
     let read = check(&climb());
     assert_eq!(read.frames.len(), 2);
-    assert!(read.frames[1].starts_with("then 3.2.32 -> 3.3.27, 2 of 2"), "{:?}", read.frames);
+    assert!(read.frames[1].starts_with("then 3.2.32 -> 3.3.27, rung 2 of 2"), "{:?}", read.frames);
 }
 
 #[test]
-fn a_long_climb_is_drawn_with_less_in_each_box() {
+fn a_long_upgrade_path_gets_shorter_labels() {
     let mut plan = climb();
     let rungs = plan.later.clone();
     let steps = |text: &str| text.matches("[\"").count();
     for detail in [Detail::All, Detail::WithoutGates] {
-        while Graph::of(&plan, detail).mermaid().chars().count() <= MOST_MERMAID_CHARACTERS {
+        while Graph::new(&plan, detail).mermaid().chars().count() <= MAX_MERMAID_CHARACTERS {
             plan.later.extend(rungs.clone());
         }
         let text = plan_graph(&plan, GraphKind::Mermaid);
-        assert!(text.chars().count() <= MOST_MERMAID_CHARACTERS, "{detail:?}");
-        assert_eq!(steps(&text), steps(&Graph::of(&plan, Detail::All).mermaid()));
+        assert!(text.chars().count() <= MAX_MERMAID_CHARACTERS, "{detail:?}");
+        assert_eq!(steps(&text), steps(&Graph::new(&plan, Detail::All).mermaid()));
         read_mermaid(&text);
     }
 }

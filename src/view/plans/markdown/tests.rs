@@ -1,4 +1,4 @@
-//! Read back by a Markdown parser: what is shown is what was written, and nothing else is made of it.
+//! Parses the Markdown to check that untrusted text renders literally.
 
 use insta::assert_snapshot;
 use proptest::prelude::*;
@@ -19,7 +19,7 @@ fn parsed(markdown: &str) -> Vec<Event<'_>> {
     Parser::new_ext(markdown, options).collect()
 }
 
-/// What a reader sees of it, and that nothing but text was made of it.
+/// Returns the rendered text, and fails if the Markdown produces anything but text.
 fn shown(markdown: &str) -> String {
     let mut shown = String::new();
     for event in parsed(markdown) {
@@ -33,7 +33,7 @@ fn shown(markdown: &str) -> String {
     shown
 }
 
-/// The tags of the page, its tables' rows and widths, and what a reader sees.
+/// Checks the page's tags and table widths, and returns the rendered text.
 fn check(markdown: &str) -> String {
     let (mut open, mut width, mut cells, mut shown) = (Vec::new(), 0, 0, String::new());
     for event in parsed(markdown) {
@@ -50,7 +50,7 @@ fn check(markdown: &str) -> String {
             Event::End(pulldown_cmark::TagEnd::TableRow) => assert_eq!(cells, width),
             Event::Start(Tag::Link { dest_url, .. } | Tag::Image { dest_url, .. }) => panic!("a link to {dest_url}"),
             Event::Start(Tag::Strikethrough | Tag::Emphasis) | Event::InlineMath(_) | Event::DisplayMath(_) => {
-                panic!("decoration that is not ours")
+                panic!("unexpected formatting")
             }
             Event::Text(text) | Event::Code(text) => shown.push_str(&text),
             Event::End(_) => shown.push('\n'),
@@ -59,7 +59,7 @@ fn check(markdown: &str) -> String {
     }
     assert!(open.is_empty());
     assert!(!markdown.chars().any(|c| c != '\n' && is_hidden(c)));
-    // A row that lost a cell, or won one, in the text itself.
+    // The parser pads and cuts rows, so the cells are also counted in the source.
     for line in markdown.lines().filter(|line| line.starts_with("| ")) {
         let bars = line.replace("\\\\", "").replace("\\|", "").matches('|').count();
         assert!([4, 6].contains(&bars), "{line}");
@@ -78,7 +78,7 @@ fn a_creation_for_a_pull_request() {
 }
 
 #[test]
-fn the_way_back_for_a_pull_request() {
+fn a_rollback_for_a_pull_request() {
     assert_snapshot!(plan_markdown(&fixtures::whole_rollback()));
 }
 
@@ -88,7 +88,7 @@ fn nothing_to_do_for_a_pull_request() {
 }
 
 #[test]
-fn every_plan_is_well_formed_and_tells_its_steps_in_order() {
+fn every_plan_is_well_formed_and_lists_its_steps_in_order() {
     use fixtures::{creation, held_upgrade, mixed, upgrade, upgrade_with_settle, whole_rollback};
     for plan in [upgrade(), held_upgrade(), upgrade_with_settle(), mixed(), creation(), whole_rollback()] {
         let shown = check(&plan_markdown(&plan));
@@ -111,24 +111,24 @@ fn every_plan_is_well_formed_and_tells_its_steps_in_order() {
 }
 
 #[test]
-fn rungs_that_follow_are_told_as_foreseen() {
+fn later_rungs_are_marked_as_a_forecast() {
     let shown = check(&plan_markdown(&climb()));
-    assert!(shown.contains("then 3.2.32 -> 3.3.27, 2 of 2") && shown.contains(FORESEEN), "{shown}");
+    assert!(shown.contains("then 3.2.32 -> 3.3.27, rung 2 of 2") && shown.contains(FORESEEN), "{shown}");
 }
 
 #[test]
-fn a_long_climb_is_told_as_far_as_there_is_room() {
+fn a_long_upgrade_path_is_shortened_to_fit() {
     let mut plan = climb();
     let rungs = plan.later.clone();
-    for (times, told, left_out) in [(3, "What clients notice", "Each step in full"), (5, "Each step in full", "")] {
-        while written(&plan, Detail::All).chars().count() <= MOST_CHARACTERS * times / 3 {
+    for (times, kept, left_out) in [(3, "Client impact", "Step details"), (5, "Step details", "")] {
+        while render(&plan, Detail::All).chars().count() <= MAX_CHARACTERS * times / 3 {
             plan.later.extend(rungs.clone());
         }
         let text = plan_markdown(&plan);
         let (now, later) = text.split_once("\n### ").unwrap();
-        assert!(fits(&text) && now.contains("Each step in full"), "{}", text.chars().count());
-        assert!(text.contains("Of later rungs only what has room here is told (GitHub takes 65,536 characters)"));
-        assert!(times == 5 || (later.contains(told) && !later.contains(left_out)), "{later}");
+        assert!(fits(&text) && now.contains("Step details"), "{}", text.chars().count());
+        assert!(text.contains("Later rungs are shortened to fit GitHub's limit of 65,536 characters"));
+        assert!(times == 5 || (later.contains(kept) && !later.contains(left_out)), "{later}");
         check(&text);
     }
 }
@@ -144,7 +144,7 @@ fn hostile_texts_stay_texts() {
 }
 
 #[test]
-fn nobody_is_called_and_nothing_is_linked() {
+fn mentions_and_references_are_not_linked() {
     assert_eq!(text("@acme/all: see #12, GH-1 and a@b.c"), "@<!-- -->acme/all: see #<!-- -->12, GH-1 and a@b.c");
     assert_eq!(text("hold_before, _x_ 1. a"), "hold_before, \\_x\\_ 1. a");
 }
@@ -160,7 +160,7 @@ proptest! {
     #[test]
     fn any_text_is_shown_as_it_is(any in "[ -~\\t\\n\u{1b}\u{202e}é]{0,40}") {
         let visible = escape(&any).trim().to_owned();
-        // A row of blanks is one blank to a reader.
+        // Markdown collapses runs of spaces.
         let words = |text: &str| text.split_whitespace().map(str::to_owned).collect::<Vec<_>>();
         prop_assert_eq!(words(&shown(&text(&any))), words(&visible));
         let row = format!("| a | b |\n| --- | --- |\n| {} | x |\n", text(&any));

@@ -1,0 +1,342 @@
+//! The default view of a plan: what changes, one line for each step, and the warnings.
+
+use std::collections::BTreeSet;
+
+use crate::observe::settings::{SettingsChange, SettingsKind};
+use crate::plan::model::{
+    Action, CheckOutcome, Foreseen, GoesOn, Kind, MemberAction, Moment, NoReturn, Plan, ReplacementPhase, Role, Rung,
+    Step,
+};
+use crate::plan::rules::PlanRule;
+use crate::spec::model::Verify;
+use crate::units::escape::escape;
+use crate::units::{MemberName, Span};
+use crate::view::plans::merge::merged_notes;
+use crate::view::plans::plan::{
+    alone, is_downgrade, last_line, later_title, line_stands_before, mixed_versions, unresponsive, version_path,
+};
+use crate::view::plans::step::{diff_tone, member_list, settings_of, subject};
+use crate::view::terminal::page::{Page, Style, Tone, cell};
+use crate::view::terminal::words::{count, grouped, listed, names, span};
+
+const NUMBER_WIDTH: usize = 4;
+/// Where the text of a step begins.
+const STEP_INDENT: usize = 2 + NUMBER_WIDTH;
+const ATTRIBUTE_WIDTH: usize = 9;
+/// The column at which estimates end, if the terminal is wide enough.
+const RIGHT_EDGE: usize = 88;
+
+/// Renders a plan as a short diff.
+#[must_use]
+pub fn plan_text(plan: &Plan, style: Style) -> String {
+    let mut page = Page::new(style);
+    page.text(0, Tone::Strong, &cluster_line(plan));
+    if let Some(mixed) = mixed_versions(plan) {
+        page.text(2, Tone::Warn, &mixed);
+    }
+    page.paragraph_break();
+    write_changes(&mut page, plan);
+    for rung in &plan.rungs {
+        page.paragraph_break();
+        write_steps(&mut page, plan, rung);
+    }
+    page.paragraph_break();
+    for (index, later) in plan.later.iter().enumerate() {
+        write_later_rung(&mut page, plan, index, later);
+    }
+    page.paragraph_break();
+    write_notes(&mut page, plan);
+    page.paragraph_break();
+    page.text(0, Tone::Strong, &last_line(plan));
+    page.finish()
+}
+
+/// Renders the plan of a later rung when its turn comes in a multi-version upgrade.
+#[must_use]
+pub fn rung_text(plan: &Plan, style: Style) -> String {
+    format!("\n{}", plan_text(plan, style))
+}
+
+/// `Cluster prod: 3 of 3 members healthy, leader m2, 41 MB`.
+fn cluster_line(plan: &Plan) -> String {
+    let summary = &plan.summary;
+    let members = count(summary.members, "member", "members");
+    if plan.kind == Kind::Create {
+        return format!("Cluster {}: new, {members}", plan.cluster);
+    }
+    let down = unresponsive(plan);
+    let up = plan.basis.members.len() - down.len();
+    let checked = plan
+        .checks
+        .iter()
+        .any(|check| check.rule == PlanRule::MembersHealthy.name() && check.outcome == CheckOutcome::Passed);
+    let state = if checked && down.is_empty() { "healthy" } else { "up" };
+    let mut facts = vec![format!("{up} of {members} {state}")];
+    if !down.is_empty() && up > 0 {
+        facts.push(format!("no response from {}", listed(&down)));
+    }
+    facts.extend(summary.leader.as_ref().map(|leader| format!("leader {leader}")));
+    facts.extend(summary.db_size.map(|size| size.to_string()));
+    format!("Cluster {}: {}", plan.cluster, facts.join(", "))
+}
+
+fn write_attribute(page: &mut Page, indent: usize, marker: &str, name: &str, text: &str) {
+    let labels = [cell(marker_tone(marker), marker, 2), cell(Tone::Strong, name, ATTRIBUTE_WIDTH)];
+    page.row(indent, &labels, Tone::Plain, text);
+}
+
+fn marker_tone(marker: &str) -> Tone {
+    match marker {
+        "+" => Tone::Good,
+        "-" => Tone::Bad,
+        _ => Tone::Warn,
+    }
+}
+
+fn write_changes(page: &mut Page, plan: &Plan) {
+    let path = version_path(plan);
+    if plan.kind == Kind::Create {
+        write_attribute(page, 2, "+", "version", &plan.summary.to.to_string());
+    } else if path.len() > 1 {
+        write_attribute(page, 2, "~", "version", &path.join(" -> "));
+    }
+    if let Some(backup) = plan.restored_from() {
+        let revision = backup.v3.as_ref().map(|v3| format!(", revision {}", grouped(v3.revision.0)));
+        let bump = backup.bump_revision.map(|bump| format!(" bumped by {}", grouped(bump)));
+        let text = format!(
+            "restored from {} ({}, {}{}{})",
+            backup.id,
+            backup.taken_at,
+            backup.size(),
+            revision.unwrap_or_default(),
+            bump.unwrap_or_default()
+        );
+        write_attribute(page, 2, "~", "data", &text);
+    } else if plan.steps().any(|step| matches!(step.action, Action::ReplaceData(_))) {
+        write_attribute(page, 2, "~", "data", "replaced with each member's rollback point");
+    }
+    write_options(page, 2, plan.steps());
+}
+
+/// Members with the same changes share one block.
+fn write_options<'a>(page: &mut Page, indent: usize, steps: impl Iterator<Item = &'a Step>) {
+    let mut blocks: Vec<(Vec<String>, BTreeSet<MemberName>)> = Vec::new();
+    for step in steps {
+        let Some((member, change)) = subject(&step.action).zip(settings_of(&step.action)) else { continue };
+        let lines = changed_options(change);
+        match blocks.iter_mut().find(|(other, _)| *other == lines) {
+            Some((_, members)) => members.extend([member.clone()]),
+            None => blocks.push((lines, BTreeSet::from([member.clone()]))),
+        }
+    }
+    for (lines, members) in blocks {
+        let members: Vec<MemberName> = members.into_iter().collect();
+        write_attribute(page, indent, "~", "options", &format!("on {}", names(&members)));
+        for line in lines {
+            page.verbatim(indent + 4, diff_tone(&line), &escape(&line));
+        }
+    }
+}
+
+/// The arguments and configuration lines that are removed or added. A changed command line is shown argument by
+/// argument, because the file may hold all of it on one line.
+fn changed_options(change: &SettingsChange) -> Vec<String> {
+    let args_differ = change.args_before != change.args;
+    let (mut old, mut new) = (change.args_before.clone(), change.args.clone());
+    for file in &change.files {
+        let is_command_line = |line: &str| match file.kind {
+            SettingsKind::Arguments => true,
+            SettingsKind::Unit | SettingsKind::DropIn => !line.contains("ETCD_") || line.contains("ExecStart"),
+            SettingsKind::Environment => !line.starts_with("ETCD_") || line.contains("--"),
+            SettingsKind::ConfigFile => false,
+        };
+        let is_shown = |line: &&String| !(line.trim().is_empty() || args_differ && is_command_line(line));
+        for hunk in &file.hunks {
+            old.extend(hunk.old.iter().filter(is_shown).cloned());
+            new.extend(hunk.new.iter().filter(is_shown).cloned());
+        }
+    }
+    let removed = old.iter().filter(|line| !new.contains(line)).map(|line| format!("- {line}"));
+    let added = new.iter().filter(|line| !old.contains(line)).map(|line| format!("+ {line}"));
+    removed.chain(added).collect()
+}
+
+fn write_steps(page: &mut Page, plan: &Plan, rung: &Rung) {
+    for step in &rung.steps {
+        if let Some(no_return) = rung.no_return.as_ref().filter(|line| line_stands_before(rung, line) == Some(step.id))
+        {
+            page.text(STEP_INDENT, Tone::Warn, &no_return_line(rung, no_return, step));
+        }
+        let number = format!("{:>2}", step.id.0);
+        let text = describe(plan, &step.action) + role(&step.action);
+        write_timed(page, &number, marker(&step.action), &text, step.estimate);
+    }
+}
+
+/// Writes one line with its estimate at the right edge. Text that is too long for that is wrapped instead.
+fn write_timed(page: &mut Page, label: &str, marker: Option<&str>, text: &str, estimate: Span) {
+    // Rounded up: an estimate is not exact to the millisecond.
+    let seconds = u64::try_from(estimate.duration().as_millis().div_ceil(1000)).unwrap_or(u64::MAX);
+    let estimate = span(Span::from_secs(seconds.max(1)));
+    let mut cells = vec![cell(Tone::Faint, label, NUMBER_WIDTH.max(label.len() + 1))];
+    cells.extend(marker.map(|marker| cell(marker_tone(marker), marker, 2)));
+    let used = 2 + cells.iter().map(|cell| cell.columns).sum::<usize>() + estimate.len();
+    let available = page.width().min(RIGHT_EDGE).saturating_sub(used);
+    if console::measure_text_width(&escape(text)) < available {
+        cells.extend([cell(Tone::Plain, text, available), cell(Tone::Faint, &estimate, 0)]);
+        page.line(2, &cells);
+    } else {
+        page.row(2, &cells, Tone::Plain, &format!("{text}, {estimate}"));
+    }
+}
+
+fn no_return_line(rung: &Rung, no_return: &NoReturn, next: &Step) -> String {
+    let step = next.id.0;
+    let text = if is_downgrade(rung) {
+        format!("step {step} downgrades the last member to {}", rung.to)
+    } else {
+        format!("point of no return: after step {step}, the old binaries can no longer be used")
+    };
+    let pause = match (no_return.hold, &no_return.goes_on) {
+        (Some(_), None) => "; the run pauses here (hold_before)".to_owned(),
+        (Some(_), Some(GoesOn::WasHeld { run })) => format!("; run {run} paused here, this run continues"),
+        (Some(_), Some(GoesOn::OnlyStarts)) | (None, _) => String::new(),
+    };
+    format!("-- {text}{pause} --")
+}
+
+/// A later rung takes one line, plus whatever it changes besides the version.
+fn write_later_rung(page: &mut Page, plan: &Plan, index: usize, later: &Foreseen) {
+    write_timed(page, "", Some("~"), &later_title(plan, index, later), later.estimate);
+    write_options(page, STEP_INDENT + 2, later.rung.steps.iter());
+    for step in later.rung.steps.iter().filter(|step| marker(&step.action) == Some("-")) {
+        let text = describe(&alone(plan, later), &step.action);
+        page.row(STEP_INDENT + 2, &[cell(Tone::Bad, "-", 2)], Tone::Plain, &text);
+    }
+}
+
+fn write_notes(page: &mut Page, plan: &Plan) {
+    for rung in &plan.rungs {
+        let Some(no_return) = &rung.no_return else { continue };
+        if let Some(step) = line_stands_before(rung, no_return) {
+            page.hanging(0, Tone::Plain, &format!("Rollback after step {}:", step.0), &no_return.after);
+        }
+    }
+    let checks = plan.checks.iter().filter(|check| check.outcome == CheckOutcome::Warning);
+    let checks = checks.map(|check| format!("{} ({})", check.text, check.rule));
+    let notes = merged_notes(&plan.warnings).into_iter().map(|(text, note)| format!("{text} ({})", note.rule));
+    for warning in checks.chain(notes) {
+        page.hanging(0, Tone::Warn, "Warning:", &warning);
+    }
+    for rung in plan.rungs.iter().chain(plan.later.iter().map(|later| &later.rung)) {
+        match rung.from.filter(|from| *from < rung.to) {
+            Some(from) if !rung.advisories.is_empty() => {
+                let (changes, to) = (count(rung.advisories.len(), "change", "changes"), rung.to);
+                let text = format!("{changes} in {to} may affect clients or tools: quorate explain {from}-{to}");
+                page.text(0, Tone::Plain, &text);
+            }
+            // Within one minor version there is no page to refer to.
+            _ => rung.advisories.iter().for_each(|note| page.hanging(0, Tone::Plain, "Note:", &note.text)),
+        }
+    }
+}
+
+/// The diff marker of a step. Steps that only prepare or check have none.
+fn marker(action: &Action) -> Option<&'static str> {
+    match action {
+        Action::CreateMember(_) => Some("+"),
+        Action::DeleteV2Keys { .. } => Some("-"),
+        Action::Member(_)
+        | Action::RepairBinary(_)
+        | Action::ReplaceData(_)
+        | Action::StartTogether { .. }
+        | Action::StopAll { .. }
+        | Action::EnableDowngrade(_)
+        | Action::CancelDowngrade(_) => Some("~"),
+        Action::Stage { .. }
+        | Action::Preflight { .. }
+        | Action::Prepare { .. }
+        | Action::Backup(_)
+        | Action::CompareData { .. }
+        | Action::FirstWrite(_)
+        | Action::TakeRaftSnapshots(_)
+        | Action::ReadyData { .. }
+        | Action::LayRestored(_)
+        | Action::CompareRestored { .. }
+        | Action::MarkReplacement(_)
+        | Action::EndReplacement { .. }
+        | Action::Finish { .. } => None,
+    }
+}
+
+fn role(action: &Action) -> &'static str {
+    match action {
+        Action::Member(MemberAction { role: Role::Follower, .. }) => " (follower)",
+        Action::Member(MemberAction { role: Role::Leader, .. }) => " (leader)",
+        Action::Member(MemberAction { role: Role::Down, .. }) => " (down)",
+        _ => "",
+    }
+}
+
+/// Describes a step in a few words. The plan and the progress lines of its run use the same text.
+pub(in crate::view) fn describe(plan: &Plan, action: &Action) -> String {
+    match action {
+        Action::Stage { version, members, .. } => format!("stage etcd {version} on {}", member_list(plan, members)),
+        Action::Preflight { version, .. } => format!("check that etcd {version} accepts each member's options"),
+        Action::Prepare { .. } => "save the current binaries and prepare the swap".to_owned(),
+        Action::Backup(backup) => match backup.verify {
+            Verify::Restore => format!("back up from {} and verify by test restore", backup.member),
+            Verify::Hash => format!("back up from {} and verify its checksum", backup.member),
+        },
+        Action::CompareData { moment: Moment::BeforeFirstStop } => "check data consistency".to_owned(),
+        Action::CompareData { moment: Moment::AtTheEnd } => "check data consistency at the end".to_owned(),
+        Action::FirstWrite(_) => "write and delete one key to initialize the v3 database".to_owned(),
+        Action::DeleteV2Keys { keys, others, .. } => {
+            let keys = count(usize::try_from(*keys).unwrap_or(usize::MAX), "v2 key", "v2 keys");
+            format!("delete {}", listed(&[&[keys], others.as_slice()].concat()))
+        }
+        Action::TakeRaftSnapshots(snapshots) if snapshots.accepted.is_some() => {
+            "check the WALs for v2 entries and clear them if needed".to_owned()
+        }
+        Action::TakeRaftSnapshots(snapshots) => {
+            format!("force a raft snapshot on {}", member_list(plan, snapshots.members.keys()))
+        }
+        Action::EnableDowngrade(order) => format!("enable the downgrade to {}", order.to),
+        Action::CancelDowngrade(order) => format!("cancel the downgrade to {}", order.to),
+        Action::RepairBinary(repair) => {
+            format!("repair the binary of {}: {} -> {}", repair.member, repair.from, repair.to)
+        }
+        Action::Member(member) => describe_member(plan, member),
+        Action::CreateMember(create) => format!("create {} with data in {}", create.member, create.data_dir),
+        Action::StartTogether { members } => format!("start {} together", member_list(plan, members)),
+        Action::ReadyData { .. } => "stage a copy of each rollback point".to_owned(),
+        Action::LayRestored(_) => "stage the restored data on each host".to_owned(),
+        Action::StopAll { members, .. } => format!("stop {} (downtime begins)", member_list(plan, members)),
+        Action::MarkReplacement(replacement) => match replacement.phase {
+            ReplacementPhase::Replacing => "write a marker file on each host".to_owned(),
+            ReplacementPhase::Starting => "record that all data is replaced".to_owned(),
+            ReplacementPhase::Joining => "record that the cluster has quorum".to_owned(),
+        },
+        Action::ReplaceData(replace) => format!("replace the data of {}, keeping the old data", replace.member),
+        Action::CompareRestored { .. } => "compare each member with the backup".to_owned(),
+        Action::EndReplacement { .. } => "remove the marker files".to_owned(),
+        Action::Finish { minor, .. } => format!("check that the cluster version is {minor}"),
+    }
+}
+
+fn describe_member(plan: &Plan, action: &MemberAction) -> String {
+    let member = &action.member;
+    if action.readds().is_some() {
+        format!("remove {member} and add it again, empty, on {}", action.to)
+    } else if action.only_starts() {
+        format!("start {member} on {}", action.to)
+    } else if action.from < action.to {
+        format!("upgrade {member}")
+    } else if action.from == action.to {
+        format!("restart {member}")
+    } else if plan.kind == Kind::Downgrade {
+        format!("downgrade {member}")
+    } else {
+        format!("roll back {member}")
+    }
+}

@@ -1,0 +1,113 @@
+//! Merges texts that say the same thing about several members.
+
+use crate::plan::model::Note;
+use crate::units::MemberName;
+use crate::view::terminal::words::listed;
+
+/// Stands for a member's name in a merged text.
+const EACH: &str = "each member";
+
+/// One text, and the members that it is about.
+pub(super) struct Merged<'a> {
+    pub(super) members: Vec<&'a str>,
+    pub(super) text: String,
+}
+
+impl Merged<'_> {
+    /// The text with the names of its members.
+    pub(super) fn with_members(&self) -> String {
+        match self.members.as_slice() {
+            [] => self.text.clone(),
+            [only] if anonymized(&self.text, only) != self.text => self.text.clone(),
+            members => {
+                let members = listed(members);
+                // After a preposition, the list fits where the one name was.
+                let inline = ["on", "of"].into_iter().find_map(|preposition| {
+                    let (before, after) = self.text.split_once(&format!(" {preposition} {EACH}"))?;
+                    Some(format!("{before} {preposition} {members}{after}"))
+                });
+                inline.unwrap_or_else(|| format!("{members}: {}", self.text))
+            }
+        }
+    }
+}
+
+/// Merges the texts that differ only in their own member's name. The order of first appearance is kept.
+pub(super) fn merge<'a>(texts: impl IntoIterator<Item = (Option<&'a MemberName>, &'a str)>) -> Vec<Merged<'a>> {
+    let mut groups: Vec<(String, Merged<'a>)> = Vec::new();
+    for (member, text) in texts {
+        let member = member.map(MemberName::as_str);
+        let general = member.map_or_else(|| text.to_owned(), |member| anonymized(text, member));
+        match groups.iter_mut().find(|(other, _)| *other == general) {
+            Some((_, merged)) => {
+                if let Some(member) = member.filter(|member| !merged.members.contains(member)) {
+                    merged.members.push(member);
+                    merged.text = general;
+                }
+            }
+            None => groups.push((general, Merged { members: member.into_iter().collect(), text: text.to_owned() })),
+        }
+    }
+    groups.into_iter().map(|(_, merged)| merged).collect()
+}
+
+/// Merges notes that share a rule and a source. Each text comes with a note that has its rule and source.
+pub(super) fn merged_notes(notes: &[Note]) -> Vec<(String, &Note)> {
+    let groups = group_by(notes, |note| (&note.rule, &note.source));
+    let sentences = groups.into_iter().flat_map(|group| {
+        let first = group[0];
+        let merged = merge(group.into_iter().map(|note| (note.member.as_ref(), note.text.as_str())));
+        merged.into_iter().map(move |merged| (merged.with_members(), first))
+    });
+    sentences.collect()
+}
+
+/// Groups items by key, in the order of first appearance. No group is empty.
+pub(super) fn group_by<'a, T, K: PartialEq>(
+    items: impl IntoIterator<Item = &'a T>,
+    key: impl Fn(&'a T) -> K,
+) -> Vec<Vec<&'a T>> {
+    let mut groups: Vec<(K, Vec<&T>)> = Vec::new();
+    for item in items {
+        let key = key(item);
+        match groups.iter_mut().find(|(other, _)| *other == key) {
+            Some((_, group)) => group.push(item),
+            None => groups.push((key, vec![item])),
+        }
+    }
+    groups.into_iter().map(|(_, group)| group).collect()
+}
+
+/// Replaces a member's name with [`EACH`]. Commands in backticks are left alone, so that they still run.
+fn anonymized(text: &str, member: &str) -> String {
+    let mut in_code = false;
+    let word = |word: &str| {
+        let is_name = !in_code && word.trim_end_matches([',', '.', ';', ':', ')']) == member;
+        in_code ^= word.matches('`').count() % 2 == 1;
+        if is_name { word.replacen(member, EACH, 1) } else { word.to_owned() }
+    };
+    text.split(' ').map(word).collect::<Vec<_>>().join(" ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::plan::testing::name;
+
+    fn merged(first: &str, second: &str) -> Vec<String> {
+        let (m1, m2) = (name("m1"), name("m2"));
+        merge([(Some(&m1), first), (Some(&m2), second)]).iter().map(Merged::with_members).collect()
+    }
+
+    #[test]
+    fn texts_that_differ_in_the_member_are_merged() {
+        assert_eq!(merged("debug is set on m1.", "debug is set on m2."), ["debug is set on m1 and m2."]);
+        assert_eq!(merged("m1 runs 3.1.20", "m2 runs 3.1.20"), ["m1 and m2: each member runs 3.1.20"]);
+        assert_eq!(merged("m1 runs 3.1.20", "the disk is full"), ["m1 runs 3.1.20", "m2: the disk is full"]);
+    }
+
+    #[test]
+    fn commands_keep_their_member() {
+        assert_eq!(merged("run `ssh m1 df`", "run `ssh m2 df`"), ["m1: run `ssh m1 df`", "m2: run `ssh m2 df`"]);
+    }
+}

@@ -1,0 +1,64 @@
+//! Reduces the narration of a run to one line for each finished step, plus whatever goes wrong.
+
+use std::collections::BTreeMap;
+
+use crate::execute::event::Event;
+use crate::journal::{Effect, EffectResult, Entry};
+use crate::plan::model::{Plan, StepId};
+use crate::view::plans::diff::describe;
+use crate::view::progress::narrate::Utterance;
+use crate::view::progress::summary::RunSummary;
+use crate::view::terminal::page::Tone;
+use crate::view::terminal::words::milliseconds;
+
+pub(super) struct Brief {
+    descriptions: BTreeMap<StepId, String>,
+}
+
+impl Brief {
+    pub(super) fn new(plan: &Plan) -> Self {
+        Self { descriptions: plan.steps().map(|step| (step.id, describe(plan, &step.action))).collect() }
+    }
+
+    /// Edits the narration of `event`. `summary` must include the event already.
+    pub(super) fn shorten(&self, event: &Event, summary: &RunSummary, narration: &mut Vec<Utterance>) {
+        if is_routine(event) {
+            narration.retain(|utterance| !matches!(utterance, Utterance::Said { .. }));
+        }
+        let Event::Journal(line) = event else { return };
+        for utterance in narration {
+            match (&line.entry, &mut *utterance) {
+                (Entry::StepDone { step, .. }, Utterance::Said { .. }) => {
+                    if let Some(text) = self.step_done(*step, summary) {
+                        *utterance = Utterance::Said { tone: Tone::Good, text, below: Vec::new() };
+                    }
+                }
+                // The member's log follows the fixes, and the summary shows its important lines.
+                (Entry::Outcome { result: EffectResult::Failed { todo, .. }, .. }, Utterance::Said { below, .. }) => {
+                    below.truncate(todo.len());
+                }
+                _ => {}
+            }
+        }
+    }
+
+    fn step_done(&self, id: StepId, summary: &RunSummary) -> Option<String> {
+        let took = milliseconds(summary.steps.iter().find(|step| step.step == id)?.took_ms);
+        let last = self.descriptions.keys().next_back()?;
+        Some(format!("[{}/{}] {}: done in {took}", id.0, last.0, self.descriptions.get(&id)?))
+    }
+}
+
+/// Whether the step's own line or the summary covers this event.
+fn is_routine(event: &Event) -> bool {
+    match event {
+        Event::Journal(line) => match &line.entry {
+            Entry::Outcome { effect: Effect::PutBack { .. }, .. } => false,
+            Entry::ReadyFor { .. }
+            | Entry::Outcome { result: EffectResult::Done { .. } | EffectResult::Skipped { .. }, .. } => true,
+            _ => false,
+        },
+        Event::UnexpectedLog(_) => true,
+        _ => false,
+    }
+}
