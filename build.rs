@@ -1,5 +1,5 @@
-//! Compiles quorate's own trimmed copy of etcd's API, in pure Rust: no `protoc` is needed. And lists the files of
-//! `modules/etcd`, so that what is known of etcd's versions is built in with nothing else to change.
+//! Compiles quorate's trimmed copy of the etcd API in pure Rust, without `protoc`. Also lists the files in
+//! `modules/etcd`, so that new knowledge files are embedded automatically.
 
 use std::error::Error;
 use std::fmt::Write as _;
@@ -18,7 +18,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     list_knowledge(&PathBuf::from(env::var("OUT_DIR")?).join("knowledge.rs"))
 }
 
-/// Writes an array of (path below the folder, text), in order.
+/// Writes a sorted array of (relative path, content) pairs.
 fn list_knowledge(out: &Path) -> Result<(), Box<dyn Error>> {
     let root = Path::new(&env::var("CARGO_MANIFEST_DIR")?).join(KNOWLEDGE_DIR);
     let mut files = Vec::new();

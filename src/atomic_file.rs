@@ -14,7 +14,7 @@ pub(crate) enum Kind {
     Cache,
     /// Mode 0644, for other programs to read.
     Public,
-    /// A file that exists, and keeps its mode.
+    /// Keeps the mode of the existing file.
     Existing,
 }
 
@@ -34,7 +34,7 @@ pub(crate) fn write(path: &Path, content: &[u8], kind: Kind) -> io::Result<()> {
         file.as_file().sync_all()?;
     }
     file.persist(&target).map_err(|error| error.error)?;
-    // The user may be allowed to write a directory of their choice, and not to open it.
+    // Only private files: a directory that the user chose may be writable but not readable.
     if kind == Kind::Private {
         File::open(dir)?.sync_all()?;
     }

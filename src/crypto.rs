@@ -1,7 +1,7 @@
-//! Crypto: which implementation TLS uses. The HTTP client and the etcd client take the one that is installed here.
+//! Selects the crypto provider for TLS. The HTTP client and the etcd client both use it.
 
-/// Installs it for the whole process. May be called often and from anywhere; the first call decides.
+/// Installs the provider for the whole process. Only the first call has an effect.
 pub fn install() {
-    // An error means that one is installed already.
+    // An error means that a provider is already installed.
     let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
 }

@@ -1,7 +1,7 @@
-//! Quorate takes an etcd cluster from the version and shape it has to the version and shape that is declared for it,
-//! one member at a time, and keeps it quorate all the way.
+//! Quorate moves an etcd cluster from its current version and membership to the declared ones, one member at a time,
+//! without losing quorum.
 //!
-//! The way of the data:
+//! Data flow:
 //!
 //! ```text
 //! spec text --> Spec --+
@@ -10,7 +10,7 @@
 //! knowledge ---------------+            +--observe--+
 //! ```
 //!
-//! Rooms, and what each may touch, are described in `docs/architecture.md` and at the top of each folder's `mod.rs`.
+//! `docs/architecture.md` and each directory's `mod.rs` describe the modules and what each may depend on.
 
 pub mod artifact;
 mod atomic_file;

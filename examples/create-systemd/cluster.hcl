@@ -1,5 +1,6 @@
-# A new cluster on three hosts where there is no etcd yet. `quorate apply` makes the account, the data directory, the
-# binaries and the unit, and starts all members at once. Where anything is there that looks like a member, it refuses.
+# Creates a cluster on three hosts that have no etcd yet. `quorate apply` creates the account, the data directory and
+# the unit, installs the binaries, and starts all members at once. It refuses if a host has traces of an existing
+# member.
 
 cluster "new" {
   version = "3.2.32"
@@ -10,7 +11,7 @@ cluster "new" {
 
   runtime "systemd" {
     unit    = "etcd.service"
-    user    = "etcd"           # Made where it does not exist.
+    user    = "etcd"           # Created if it does not exist.
     bin_dir = "/usr/local/bin" # etcd and etcdctl go here.
   }
 
@@ -29,7 +30,7 @@ cluster "new" {
     data_dir = "/var/lib/etcd"
   }
 
-  # Options of etcd, by their flag names.
+  # etcd options, by flag name.
   settings = {
     heartbeat-interval  = 100
     election-timeout    = 1000

@@ -1,5 +1,5 @@
-# Rules for Prometheus. Findings wait while a run changes the cluster. Where looks fail, those that were told stay: nobody
-# has seen that they are over.
+# Prometheus alerting rules. Findings are suppressed while a run is changing the cluster. While drift checks fail,
+# alerts that are already firing keep firing, because nothing has shown that they are resolved.
 groups:
   - name: quorate-drift
     rules:
@@ -9,16 +9,16 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "etcd cluster {{ $labels.cluster }} cannot be looked at"
-          description: "The last looks for drift have failed. On the controller: quorate drift"
+          summary: "etcd cluster {{ $labels.cluster }} cannot be checked"
+          description: "The latest drift checks failed. Run quorate drift on the controller."
       - alert: QuorateLooksStopped
-        # Of a service that has ended there are no metrics any more.
+        # A service that has exited no longer exports metrics.
         expr: time() - last_over_time(quorate_drift_looked_at_seconds[1d]) > 3600
         labels:
           severity: warning
         annotations:
-          summary: "nobody has looked at etcd cluster {{ $labels.cluster }} for {{ $value | humanizeDuration }}"
-          description: "The timer, the job or the service that runs quorate drift has stopped, or its spec is not valid. On the controller: quorate drift"
+          summary: "etcd cluster {{ $labels.cluster }} has not been checked for {{ $value | humanizeDuration }}"
+          description: "The timer, job or service that runs quorate drift has stopped, or its spec is invalid. Run quorate drift on the controller."
       - alert: QuorateDriftCritical
         expr: |
           quorate_drift_finding{severity="critical"} > 0 unless on (cluster) quorate_drift_run_under_way == 1
@@ -28,7 +28,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.check }} in etcd cluster {{ $labels.cluster }} {{ $labels.member }}"
-          description: "quorate explain {{ $labels.check }} says what it is, and what to do."
+          description: "Run quorate explain {{ $labels.check }} for the cause and the fix."
       - alert: QuorateDrift
         expr: |
           quorate_drift_finding{severity="warning"} > 0 unless on (cluster) quorate_drift_run_under_way == 1
@@ -38,11 +38,11 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.check }} in etcd cluster {{ $labels.cluster }} {{ $labels.member }}"
-          description: "quorate explain {{ $labels.check }} says what it is, and what to do."
+          description: "Run quorate explain {{ $labels.check }} for the cause and the fix."
       - alert: EtcdCertificateEnds
         expr: quorate_certificate_not_after_seconds - time() < 14 * 86400
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.path }} of {{ $labels.member }} in cluster {{ $labels.cluster }} {{ if gt $value 0.0 }}ends in {{ $value | humanizeDuration }}{{ else }}has ended{{ end }}"
-          description: "Renew it: from its end on it is refused."
+          summary: "{{ $labels.path }} of {{ $labels.member }} in cluster {{ $labels.cluster }} {{ if gt $value 0.0 }}expires in {{ $value | humanizeDuration }}{{ else }}has expired{{ end }}"
+          description: "Renew the certificate. It is rejected once it expires."

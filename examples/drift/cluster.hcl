@@ -1,10 +1,10 @@
-# A cluster that is watched for drift: what counts, and who is told. The files beside this one run `quorate drift`.
+# Monitors a cluster for drift, with thresholds and notification targets. The other files here run `quorate drift`.
 
 variable "webhook" {
   type        = string
   default     = "https://chat.example/hook"
   sensitive   = true
-  description = "Where changes are sent. It may hold a token: give it in QUORATE_VAR_webhook, or in a file of mode 600."
+  description = "The URL that is notified of changes. If it contains a token, set it in QUORATE_VAR_webhook or in a file with mode 600."
 }
 
 cluster "prod" {
@@ -23,7 +23,7 @@ cluster "prod" {
   member "m2" { address = "10.0.0.12" }
   member "m3" { address = "10.0.0.13" }
 
-  # Held against what members run with; a plan refuses a difference as well.
+  # Compared with the options that the members run with. A plan also refuses a difference.
   settings = {
     quota-backend-bytes = 8 * 1024 * 1024 * 1024
   }

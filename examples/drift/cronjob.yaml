@@ -1,7 +1,6 @@
-# One look every 15 minutes. The spec is a ConfigMap, the key for ssh a Secret; the
-# image is yours: quorate, ssh, and a user 65532 in /etc/passwd with the home
-# /home/quorate (ssh looks there, not at HOME). A finding (2) fails the job, as an
-# error (1) does.
+# Runs one drift check every 15 minutes. The spec is a ConfigMap and the SSH key is a Secret. Provide your own image
+# with quorate, ssh, and user 65532 in /etc/passwd with the home directory /home/quorate (ssh ignores HOME). Both a
+# finding (exit code 2) and an error (1) fail the job.
 apiVersion: batch/v1
 kind: CronJob
 metadata:
@@ -46,8 +45,8 @@ spec:
                 - name: spec
                   mountPath: /spec
                   readOnly: true
-                # The spec says `state "local" { path = "/state" }` in its `quorate` block. Empty
-                # each time: for checks of backups and runs it is the folder that `apply` writes.
+                # The spec sets `state "local" { path = "/state" }` in its `quorate` block. This volume starts empty
+                # each time. To check backups and runs, mount the directory that `apply` writes.
                 - name: state
                   mountPath: /state
                 - name: ssh

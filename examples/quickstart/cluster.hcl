@@ -1,5 +1,4 @@
-# Three members on this machine, as plain processes, without root.
-# `./run` beside this file goes through it all; by hand:
+# Runs three members on this machine as plain processes, without root. `./run` does every step. To do it manually:
 #
 #   quorate apply -var etcd_version=3.1.20      creates the cluster
 #   quorate apply -var etcd_version=3.2.32      upgrades it
@@ -7,23 +6,23 @@
 variable "etcd_version" {
   type        = string
   default     = "3.1.20"
-  description = "What all members shall run."
+  description = "The etcd version for all members."
 }
 
 variable "releases" {
   type        = string
   default     = ""
-  description = "A folder with etcd-vVERSION-linux-ARCH.tar.gz and SHA256SUMS, where upstream cannot be reached."
+  description = "A directory with etcd-vVERSION-linux-ARCH.tar.gz and SHA256SUMS, for use when upstream is unreachable."
 }
 
 variable "ports" {
   type        = list(number)
   default     = [12379, 12380, 22379, 22380, 32379, 32380]
-  description = "Client and peer port of each member, by turns."
+  description = "The client port and the peer port of each member, in pairs."
 
   validation {
     condition     = length(var.ports) == 6
-    error_message = "Six ports are needed: a client and a peer port for each of three members."
+    error_message = "Six ports are required: a client port and a peer port for each of the three members."
   }
 }
 

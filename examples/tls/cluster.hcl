@@ -1,5 +1,5 @@
-# An existing cluster with TLS and client certificates, where quorate uses a certificate of its own. Without the
-# `client` block, each member is talked to with the member's own certificate, read on its host.
+# Adopts a cluster that uses TLS and client certificates, with a dedicated certificate for quorate. Without the `client`
+# block, quorate connects to each member with that member's certificate, which it reads from the host.
 
 variable "etcd_version" {
   type    = string
@@ -27,15 +27,15 @@ cluster "prod" {
     adopt = true
   }
 
-  # Paths on the members' hosts. `file("client.crt")` would stand for a file beside this spec: its content is
-  # used from here, goes to no host and into no plan.
+  # These are paths on the member hosts. Use `file("client.crt")` for a file next to this spec. Its content stays on the
+  # controller and is never sent to a host or saved in a plan.
   client {
     ca   = "/etc/etcd/pki/ca.crt"
     cert = "/etc/etcd/pki/quorate.crt"
     key  = "/etc/etcd/pki/quorate.key"
   }
 
-  # URLs of members that exist are taken from what etcd says.
+  # The URLs of existing members are read from etcd.
   member "all" {
     for_each = local.hosts
     address  = each.value
@@ -43,7 +43,7 @@ cluster "prod" {
 
   rollout {
     soak        = "30s"
-    hold_before = "no-return" # Stops while the way back is still open; apply again to go on.
+    hold_before = "no-return" # Pauses while rollback is still possible. Apply again to continue.
   }
 
   backup {

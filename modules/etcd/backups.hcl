@@ -1,11 +1,11 @@
-# By which means the data of a version is saved.
+# How each version's data is backed up.
 
 backup "v3-snapshot" {
   in      = "3.0+"
   saves   = "v3"
   means   = "snapshot"
-  what    = "The Snapshot call sends the v3 database and its sha256. It holds no v2 keys."
-  fix     = "Take it from the leader. Restore every member from the same file, with a new cluster token; verify a copy, as older tools change the file that they look at."
+  what    = "The Snapshot RPC streams the v3 database and its sha256. The snapshot contains no v2 keys."
+  fix     = "Take the snapshot from the leader. Restore every member from the same file, with a new cluster token. Verify a copy, because older tools modify the file that they inspect."
   sources = ["guide Documentation/upgrades/upgrade_3_2.md", "observed 3.0.17 to 3.7.1"]
 }
 
@@ -13,8 +13,8 @@ backup "v2-backup-2.x" {
   in      = "2.0..2.3"
   saves   = "v2"
   means   = "etcdctl-backup"
-  what    = "etcdctl backup of the data directory of a running member: WAL and snapshot under a new identity."
-  why     = "Complete without a barrier in 12 of 12 tries on 2.1.1 and 2.2.5."
+  what    = "etcdctl backup copies the WAL and snapshot from a running member's data directory and gives them a new identity."
+  why     = "The backup was complete without a barrier in 12 of 12 attempts on 2.1.1 and 2.2.5."
   sources = ["guide Documentation/upgrade_2_2.md", "doc v2.3.8:Documentation/admin_guide.md", "observed 2.1.1, 2.2.5"]
 }
 
@@ -24,7 +24,7 @@ backup "v2-backup-3.x" {
   means          = "etcdctl-backup"
   barrier_needed = "3.0..3.5"
   barrier_reads  = 2
-  what           = "etcdctl backup of the data directory of a running member, after two quorum reads through that member. Together with the v3 snapshot it is all that the cluster holds."
-  why            = "Without the reads the last acknowledged write is missing (12 of 12 tries on 3.1.20 and 3.3.27): its commit is not in the WAL yet, and a restore drops what is not known to be committed. With them: complete in 12 of 12. From 3.4 on the member has to serve the v2 API (enable-v2) for them."
+  what           = "etcdctl backup copies a running member's data directory, after two quorum reads through that member. Together with the v3 snapshot, it covers all of the cluster's data."
+  why            = "Without the reads, the last acknowledged write is missing (12 of 12 attempts on 3.1.20 and 3.3.27): its commit is not in the WAL yet, and a restore drops entries that are not known to be committed. With the reads, 12 of 12 backups were complete. From 3.4, the reads require the member to serve the v2 API (enable-v2)."
   sources        = ["observed 3.1.20, 3.2.32, 3.3.27, 3.4.23, 3.5.33"]
 }

@@ -1,5 +1,5 @@
-# Minors and their releases: the newest patch of each, and patches to keep away from.
-# Digests of upstream's files are not here: they are read from the release's own SHA256SUMS, or pinned in a spec.
+# Minor versions and their releases: the latest patch of each, and the patches to avoid. Checksums of upstream's files
+# are not listed here. They come from the release's SHA256SUMS, or are pinned in a spec.
 
 minor "2.0" {
   latest   = "2.0.13"
@@ -79,7 +79,7 @@ minor "3.2" {
     in          = "3.2.0"
     use_instead = "3.2.32"
     weight      = "refuse"
-    what        = "3.2.0 restores its index wrongly at start."
+    what        = "3.2.0 restores its index incorrectly at startup."
     sources     = ["changelog 3.2"]
   }
 
@@ -87,7 +87,7 @@ minor "3.2" {
     in          = "3.2.0..3.2.27"
     use_instead = "3.2.32"
     weight      = "mention"
-    what        = "A WAL file that is purged while the member stops may be missed at the next start (\"wal: file not found\")."
+    what        = "A WAL file that is purged while the member shuts down may make the next start fail (\"wal: file not found\")."
     sources     = ["issue #11308"]
   }
 
@@ -96,7 +96,7 @@ minor "3.2" {
     use_instead = "3.2.32"
     weight      = "mention"
     what        = "Defragmentation may corrupt the database."
-    fix         = "No defragmentation before 3.2.29."
+    fix         = "Do not defragment before 3.2.29."
     sources     = ["issue #11613"]
   }
 
@@ -104,7 +104,7 @@ minor "3.2" {
     in          = "3.2.0..3.2.30"
     use_instead = "3.2.32"
     weight      = "mention"
-    what        = "With authentication on and members of 3.3 beside it, leases make the data of members differ."
+    what        = "With authentication enabled and 3.3 members in the cluster, leases make the members' data diverge."
     sources     = ["issue #11689", "issue #11691"]
   }
 }
@@ -122,7 +122,7 @@ minor "3.3" {
     in          = "3.3.16"
     use_instead = "3.3.27"
     weight      = "refuse"
-    what        = "3.3.16 is a bad release, by upstream's own word."
+    what        = "Upstream has declared 3.3.16 a bad release."
     sources     = ["changelog 3.3"]
   }
 
@@ -138,7 +138,7 @@ minor "3.3" {
     in          = "3.3.23..3.3.24"
     use_instead = "3.3.27"
     weight      = "refuse"
-    what        = "3.3.23 and 3.3.24 do not start where the mode of the data directory is not 0700."
+    what        = "3.3.23 and 3.3.24 do not start unless the data directory has mode 0700."
     sources     = ["changelog 3.3"]
   }
 
@@ -146,7 +146,7 @@ minor "3.3" {
     in          = "3.3.0..3.3.17"
     use_instead = "3.3.27"
     weight      = "mention"
-    what        = "A WAL file that is purged while the member stops may be missed at the next start (\"wal: file not found\")."
+    what        = "A WAL file that is purged while the member shuts down may make the next start fail (\"wal: file not found\")."
     sources     = ["issue #11308"]
   }
 
@@ -162,7 +162,7 @@ minor "3.3" {
     in          = "3.3.0..3.3.20"
     use_instead = "3.3.27"
     weight      = "mention"
-    what        = "With authentication on, a restart may leave a member's data behind the others'."
+    what        = "With authentication enabled, a restart may leave a member's data behind that of the other members."
     sources     = ["issue #11651", "issue #11652"]
   }
 }
@@ -180,7 +180,7 @@ minor "3.4" {
     in          = "3.4.0..3.4.3"
     use_instead = "3.4.45"
     weight      = "refuse"
-    what        = "3.4.0 to 3.4.3 may corrupt the database by defragmentation, lose a WAL file at a stop, and panic with authentication after 3.3."
+    what        = "3.4.0 to 3.4.3 may corrupt the database during defragmentation, lose a WAL file at shutdown, and panic with authentication enabled after an upgrade from 3.3."
     sources     = ["issue #11613", "issue #11308", "issue #11405"]
   }
 
@@ -196,7 +196,7 @@ minor "3.4" {
     in          = "3.4.10..3.4.12"
     use_instead = "3.4.45"
     weight      = "refuse"
-    what        = "3.4.10 to 3.4.12 do not start where the mode of the data directory is not 0700."
+    what        = "3.4.10 to 3.4.12 do not start unless the data directory has mode 0700."
     sources     = ["changelog 3.4"]
   }
 
@@ -204,7 +204,7 @@ minor "3.4" {
     in          = "3.4.20..3.4.21"
     use_instead = "3.4.45"
     weight      = "refuse"
-    what        = "3.4.20 and 3.4.21 may, with authentication on, make the data of a restarted member differ."
+    what        = "With authentication enabled, 3.4.20 and 3.4.21 may make a restarted member's data diverge."
     sources     = ["issue #14355", "issue #14571"]
   }
 
@@ -212,7 +212,7 @@ minor "3.4" {
     in          = "3.4.0..3.4.7"
     use_instead = "3.4.45"
     weight      = "mention"
-    what        = "With authentication on, a restart may leave a member's data behind the others'."
+    what        = "With authentication enabled, a restart may leave a member's data behind that of the other members."
     sources     = ["issue #11651", "issue #11652"]
   }
 
@@ -220,7 +220,7 @@ minor "3.4" {
     in          = "3.4.0..3.4.20"
     use_instead = "3.4.45"
     weight      = "mention"
-    what        = "A cluster of one member may lose an acknowledged write at a crash."
+    what        = "A single-member cluster may lose an acknowledged write in a crash."
     sources     = ["issue #14424"]
   }
 
@@ -228,8 +228,8 @@ minor "3.4" {
     in          = "3.4.0..3.4.37"
     use_instead = "3.4.45"
     weight      = "mention"
-    what        = "Defragmentation while a snapshot of the leader is applied may corrupt the database."
-    fix         = "No defragmentation while a member catches up."
+    what        = "Defragmenting while a snapshot from the leader is being applied may corrupt the database."
+    fix         = "Do not defragment while a member is catching up."
     sources     = ["changelog 3.4"]
   }
 }
@@ -247,8 +247,8 @@ minor "3.5" {
     in          = "3.5.0..3.5.2"
     use_instead = "3.5.33"
     weight      = "refuse"
-    what        = "3.5.0 to 3.5.2 lose entries of a member that ends without SIGTERM, and skip entries after a way down to 3.4 and up again. Nobody notices."
-    fix         = "Leave them by SIGTERM only, and compare HashKV of all members first."
+    what        = "3.5.0 to 3.5.2 lose entries if a member stops without SIGTERM, and skip entries after a downgrade to 3.4 and another upgrade. Neither is detected."
+    fix         = "Stop these versions only with SIGTERM, and compare HashKV on all members first."
     sources     = ["issue #13766", "issue #13514", "doc main:Documentation/postmortems/v3.5-data-inconsistency.md"]
   }
 
@@ -256,7 +256,7 @@ minor "3.5" {
     in          = "3.5.5"
     use_instead = "3.5.33"
     weight      = "refuse"
-    what        = "3.5.5 may, with authentication on, make the data of a restarted member differ."
+    what        = "With authentication enabled, 3.5.5 may make a restarted member's data diverge."
     sources     = ["issue #14571"]
   }
 
@@ -272,7 +272,7 @@ minor "3.5" {
     in          = "3.5.1..3.5.25"
     use_instead = "3.5.33"
     weight      = "mention"
-    what        = "The v3 database may keep removed members or forget the promotion of learners, which 3.6 then believes."
+    what        = "The v3 database may keep removed members or miss learner promotions, and 3.6 then trusts that data."
     sources     = ["issue #19557", "issue #20793", "issue #20967"]
   }
 
@@ -280,7 +280,7 @@ minor "3.5" {
     in          = "3.5.0..3.5.22"
     use_instead = "3.5.33"
     weight      = "mention"
-    what        = "Defragmentation while a snapshot of the leader is applied may corrupt the database."
+    what        = "Defragmenting while a snapshot from the leader is being applied may corrupt the database."
     sources     = ["changelog 3.5"]
   }
 }
@@ -298,7 +298,7 @@ minor "3.6" {
     in          = "3.6.0..3.6.4"
     use_instead = "3.6.14"
     weight      = "refuse"
-    what        = "3.6.0 to 3.6.4 may fail to start while they replay the promotion of a learner, fill the log with errors about the schema version, and corrupt the database by defragmentation while a snapshot is applied."
+    what        = "3.6.0 to 3.6.4 may fail to start while replaying a learner promotion, flood the log with errors about the schema version, and corrupt the database if defragmented while a snapshot is being applied."
     sources     = ["issue #20387", "changelog 3.6"]
   }
 
@@ -306,7 +306,7 @@ minor "3.6" {
     in          = "3.6.0..3.6.11"
     use_instead = "3.6.14"
     weight      = "mention"
-    what        = "Changing the URLs of a learner promotes it without a word."
+    what        = "Changing a learner's URLs silently promotes it."
     sources     = ["issue #21694"]
   }
 }

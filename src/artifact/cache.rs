@@ -1,4 +1,5 @@
-//! Releases that were fetched and checked before: one folder each, made whole and then given its name.
+//! The cache of verified releases. Each release has one directory, which is completed first and then renamed into
+//! place.
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, Read};
@@ -13,20 +14,20 @@ use super::digests::DIGESTS;
 use super::{Platform, Release};
 use crate::units::Version;
 
-/// The format of `release.json`. Another number is another quorate's: the release is fetched again.
+/// The format version of `release.json`. A release that is recorded in another format is fetched again.
 const FORMAT: u32 = 1;
 
 const RECORD: &str = "release.json";
 
-/// Most bytes of a record: it has about one thousand.
+/// The maximum size of a record. A typical one has about 1,000 bytes.
 const RECORD_LIMIT: u64 = 64 * 1024;
 
 const UNFINISHED: &str = ".new-";
 
-/// What an interrupted fetch left is removed after this long.
+/// The age at which the leftovers of an interrupted fetch are removed.
 const ABANDONED: Duration = Duration::from_secs(24 * 3600);
 
-/// How often a release that is in the way is moved aside.
+/// How many times a conflicting cache entry is moved aside before giving up.
 const MOST_TRIES: u32 = 5;
 
 #[derive(Serialize, Deserialize)]
@@ -35,16 +36,16 @@ struct Record {
     release: Release,
 }
 
-/// Where a release has its place.
+/// Returns the cache directory of a release.
 pub(super) fn place(cache: &Path, version: &Version, platform: &Platform) -> PathBuf {
     cache.join("releases").join(format!("{version}-{}-{}", platform.os, platform.arch))
 }
 
-/// A folder to prepare a release in, on the same file system; it goes with its owner.
+/// Creates a temporary staging directory on the cache's file system. It is removed when dropped.
 pub(super) fn workshop(cache: &Path) -> io::Result<TempDir> {
     let releases = cache.join("releases");
     std::fs::DirBuilder::new().recursive(true).mode(0o700).create(&releases)?;
-    // Paths in a release are absolute: it is used from other folders than it was fetched from.
+    // A release's paths must be absolute, because it may be used from another working directory.
     let releases = releases.canonicalize()?;
     sweep(&releases);
     tempfile::Builder::new().prefix(UNFINISHED).tempdir_in(releases)
@@ -61,7 +62,7 @@ fn sweep(releases: &Path) {
     }
 }
 
-/// The release in the cache, if it is there and every byte of it is as it was recorded.
+/// Returns the cached release, if it exists and its programs match their recorded digests.
 pub(super) fn load(place: &Path, version: &Version, platform: &Platform) -> Option<Release> {
     let place = place.canonicalize().ok()?;
     let mut text = String::new();
@@ -76,7 +77,7 @@ pub(super) fn load(place: &Path, version: &Version, platform: &Platform) -> Opti
         }
         binary.path = place.join(name);
         if DIGESTS.of(&binary.path).ok()? != binary.sha256 {
-            tracing::warn!(path = %binary.path.display(), "a cached program is not what was fetched; fetching it again");
+            tracing::warn!(path = %binary.path.display(), "a cached program does not match its recorded digest; fetching it again");
             return None;
         }
     }
@@ -84,8 +85,8 @@ pub(super) fn load(place: &Path, version: &Version, platform: &Platform) -> Opti
     Some(release)
 }
 
-/// Gives a prepared release its place. `prepared` is the folder with the programs. Whoever comes second takes what the
-/// first one left, if that is good.
+/// Moves the staged release in `prepared` into the cache. If another process has installed the same release first, uses
+/// that one.
 pub(super) fn install(prepared: &Path, place: &Path, mut release: Release) -> io::Result<Release> {
     release.dir = place.to_path_buf();
     for (name, binary) in &mut release.binaries {
@@ -99,11 +100,11 @@ pub(super) fn install(prepared: &Path, place: &Path, mut release: Release) -> io
     let Record { release, .. } = record;
     let mut tries = 0;
     while let Err(error) = std::fs::rename(prepared, place) {
-        // Somebody was quicker.
+        // Another process installed it first.
         if load(place, &release.version, &release.platform).is_some_and(|there| same(&there, &release)) {
             return Ok(release);
         }
-        // What is there is not what is wanted now: it makes room, in one move. Another may do the same right now.
+        // The existing entry differs, so move it aside atomically. Another process may be doing the same.
         tries += 1;
         if tries > MOST_TRIES {
             return Err(error);

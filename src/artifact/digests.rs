@@ -1,5 +1,5 @@
-//! Digests of large files on this machine, kept from command to command. A file is known by its print: where it lies, its
-//! size, and its times, of which nobody but the system sets the last.
+//! Caches the digests of large local files across commands. A file is identified by its fingerprint: its device, inode,
+//! size and timestamps. Only the kernel can set the ctime.
 
 use std::collections::BTreeMap;
 use std::fs::{File, Metadata};
@@ -15,32 +15,32 @@ use sha2::Digest as _;
 use crate::atomic_file::{self, Kind};
 use crate::units::Sha256;
 
-/// Device, inode, size, and the times of content and of anything, as seconds and nanoseconds.
+/// Device, inode, size, mtime and ctime. Each time is given as seconds and nanoseconds.
 type Print = (u64, u64, u64, i64, i64, i64, i64);
 
 const KEPT: &str = "digests.json";
 
-/// The form of what is kept. Another number is another quorate's: all is read again.
+/// The format version of the digest file. With any other version, all files are hashed again.
 const FORM: u32 = 1;
 
-/// Most files that are remembered, and most bytes of what is kept of them.
+/// The maximum number of files whose digests are cached.
 const MOST_FILES: usize = 64;
-/// Most bytes of what is kept of their digests.
+/// The maximum size of the digest file.
 const MOST_KEPT: u64 = 256 * 1024;
 
-/// A file can be written to twice within one tick of the clock that its times are taken from.
+/// A file can be written twice within one tick of the file system's clock.
 const TICK: Duration = Duration::from_millis(20);
 
-/// What this process knows: the same large files are asked for several times in one command.
+/// The digests known to this process. One command needs the same large files several times.
 pub(super) static DIGESTS: Digests = Digests::new();
 
 pub(super) struct Digests(Mutex<Known>);
 
 struct Known {
     files: BTreeMap<PathBuf, (Print, Sha256)>,
-    /// The cache whose record was taken in.
+    /// The cache directory whose digest file has been loaded.
     read_from: Option<PathBuf>,
-    /// Something is known that is not in that record.
+    /// Whether there are digests that are not in that file yet.
     grown: bool,
 }
 
@@ -59,7 +59,7 @@ impl Digests {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Takes in what earlier commands have kept in this cache. What cannot be read is computed again.
+    /// Loads the digests that earlier commands saved in this cache. Any that cannot be read are computed again.
     pub(super) fn recall(&self, cache: &Path) {
         let mut known = self.known();
         if known.read_from.as_deref() == Some(cache) {
@@ -76,7 +76,7 @@ impl Digests {
         }
     }
 
-    /// Keeps what is known for later commands, where it has grown. To lose it costs time, nothing else.
+    /// Saves the digests for later commands, if there are new ones. A failure only costs time.
     pub(super) fn keep(&self, cache: &Path) {
         let mut known = self.known();
         if !known.grown {
@@ -89,11 +89,11 @@ impl Digests {
             atomic_file::write(&cache.join(KEPT), &serde_json::to_vec(&Record { form: FORM, files })?, Kind::Cache)
         };
         if let Err(error) = write() {
-            tracing::debug!(%error, "digests are not kept");
+            tracing::debug!(%error, "cannot save the digest cache");
         }
     }
 
-    /// The digest of a file. One that was not changed since it was read is not read again.
+    /// Returns a file's digest, without reading the file again if it is unchanged.
     pub(super) fn of(&self, path: &Path) -> io::Result<Sha256> {
         let mut file = File::open(path)?;
         let print = print_of(&file.metadata()?);
@@ -102,7 +102,8 @@ impl Digests {
         }
         let digest = read_digest(&mut file)?;
         let after = file.metadata()?;
-        // Only of a file that nobody wrote to meanwhile, nor could have without that its times tell.
+        // Cache the digest only if the file did not change while it was read, and any later write would change its
+        // timestamps.
         if print_of(&after) == print && is_older_than_a_tick(&after) {
             let mut known = self.known();
             if known.files.len() >= MOST_FILES {
@@ -150,7 +151,7 @@ mod tests {
         let first = Digests::new();
         let digest = first.of(&path).unwrap();
         first.keep(cache.path());
-        // What is kept is believed: another digest in it is told.
+        // The saved digest is trusted, so a substituted one is returned.
         let kept = std::fs::read_to_string(cache.path().join(KEPT)).unwrap();
         assert!(kept.contains(&digest.to_string()), "{kept}");
         let other = Sha256([7; 32]);
@@ -158,7 +159,7 @@ mod tests {
         let second = Digests::new();
         second.recall(cache.path());
         assert_eq!(second.of(&path).unwrap(), other);
-        // Of the same size, at another time.
+        // The same size, but a different timestamp.
         std::fs::write(&path, "two").unwrap();
         let changed = second.of(&path).unwrap();
         assert!(changed != other && changed != digest);

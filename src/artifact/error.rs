@@ -1,4 +1,4 @@
-//! Why there is no release to install. Every message names the source and what was seen there.
+//! The reasons why no release can be installed. Every message names the source and what went wrong with it.
 
 use std::fmt;
 use std::path::PathBuf;
@@ -10,10 +10,14 @@ use crate::units::{Hinted, Version};
 pub enum ArtifactError {
     #[error("etcd {version} for {platform}: no source has it{}", list(.attempts))]
     NoSource { version: Version, platform: Platform, attempts: Vec<Attempt> },
-    /// A source serves something that must not be installed. The sources after it are not asked: somebody has to look.
+    /// A source serves something that must not be installed. Later sources are not tried, because the user has to
+    /// investigate.
     #[error("{source_name}: refused: {reason}")]
     Refused { source_name: String, reason: String, fix: String },
-    #[error("there are no etcd releases for {0}: known are linux on amd64, arm64, ppc64le, s390x, 386 and arm")]
+    #[error(
+        "there are no etcd releases for {0}: the supported platforms are linux on amd64, arm64, ppc64le, s390x, 386 \
+         and arm"
+    )]
     UnknownPlatform(Platform),
     #[error("{}: {reason}", .path.display())]
     Cache { path: PathBuf, reason: String },
@@ -30,7 +34,7 @@ impl Hinted for ArtifactError {
     }
 }
 
-/// One source, and what was seen there.
+/// A source that was tried, and the result.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Attempt {
     pub source: String,
@@ -49,9 +53,9 @@ fn list(attempts: &[Attempt]) -> String {
 
 fn what_to_do(attempts: &[Attempt]) -> &'static str {
     if attempts.is_empty() {
-        "declare where it comes from: a `release` block with a `url`"
+        "declare a source in a `release` block with a `url`"
     } else {
-        "see that the version exists and a source can be reached, or declare another: a `release` block with a `url`, \
-         which may be a file:// path"
+        "check that the version exists and that a source is reachable, or declare another source in a `release` \
+         block with a `url`, which may be a file:// path"
     }
 }

@@ -1,4 +1,4 @@
-//! Downloads: streamed to a file, with a bound on everything, and tried again a few times where that may help.
+//! Streams downloads to a file, with limits on time and size, and retries transient failures.
 
 use std::io;
 use std::time::Duration;
@@ -12,23 +12,23 @@ use tokio::io::AsyncWriteExt;
 use super::Fetched;
 use crate::units::{Bytes, Sha256};
 
-/// A download is given up where no byte comes for so long.
+/// A download fails if no data arrives for this long.
 pub const FETCH_STALL: Duration = Duration::from_secs(30);
 
-/// What a download may cost. Tests set smaller ones.
+/// The time and size limits of a download. Tests use smaller ones.
 #[derive(Debug, Clone)]
 pub(super) struct Bounds {
-    /// To be connected.
+    /// The connect timeout.
     pub connect: Duration,
-    /// Without a byte.
+    /// The longest time without receiving data.
     pub stall: Duration,
-    /// In all, for one try.
+    /// The timeout for one whole attempt.
     pub total: Duration,
-    /// An archive of etcd has 10 to 25 MB.
+    /// The maximum archive size. An etcd archive is 10 to 25 MB.
     pub archive: Bytes,
     pub sums: Bytes,
     pub tries: u32,
-    /// Before the second try; twice that before the third.
+    /// The delay before the second attempt. It doubles before the third.
     pub pause: Duration,
 }
 
@@ -49,12 +49,12 @@ impl Default for Bounds {
 /// Release pages redirect once or twice.
 const MOST_REDIRECTS: usize = 5;
 
-/// Why a download gave nothing.
+/// Why a download failed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Miss {
-    /// The source says that it does not have it.
+    /// The source reports that it does not have the file.
     NotThere(String),
-    /// It may have it; what was seen in the last try.
+    /// The source may have the file. Holds the error of the last attempt.
     Failed(String),
 }
 
@@ -71,9 +71,9 @@ pub(super) fn client(bounds: &Bounds) -> reqwest::ClientBuilder {
     let redirects = reqwest::redirect::Policy::custom(|attempt| {
         let from_https = attempt.previous().last().is_some_and(|url| url.scheme() == "https");
         if from_https && attempt.url().scheme() != "https" {
-            attempt.error("it redirects from https to something less")
+            attempt.error("it redirects from https to an insecure URL")
         } else if attempt.previous().len() > MOST_REDIRECTS {
-            attempt.error("it redirects too often")
+            attempt.error("too many redirects")
         } else {
             attempt.follow()
         }
@@ -86,16 +86,16 @@ pub(super) fn client(bounds: &Bounds) -> reqwest::ClientBuilder {
         .redirect(redirects)
 }
 
-/// Why there is no client: by far the most often, a machine on which nothing has spoken TLS yet.
+/// Explains why the HTTP client could not be built. The usual cause is a machine without CA certificates.
 pub(super) fn no_client(error: &reqwest::Error) -> Miss {
     Miss::Failed(format!(
-        "nothing can be asked over https from this machine: {}; where it has no certificates of authorities, install them: \
-         ca-certificates",
+        "cannot make https requests from this machine: {}; if it has no CA certificates, install the ca-certificates \
+         package",
         deepest_cause(error).unwrap_or_else(|| error.to_string())
     ))
 }
 
-/// Streams what `url` serves into `file`, from its start, and returns its digest.
+/// Downloads `url` into `file`, replacing its contents, and returns the digest.
 pub(super) async fn download(
     client: &Client,
     bounds: &Bounds,
@@ -110,7 +110,7 @@ pub(super) async fn download(
         let failure = match tokio::time::timeout(bounds.total, once).await {
             Ok(Ok(digest)) => return Ok(digest),
             Ok(Err(failure)) => failure,
-            Err(_) => Failure::Final(Miss::Failed(format!("not done after {:?}", bounds.total))),
+            Err(_) => Failure::Final(Miss::Failed(format!("the download did not finish within {:?}", bounds.total))),
         };
         match failure {
             Failure::Final(miss) => return Err(miss),
@@ -122,9 +122,9 @@ pub(super) async fn download(
     }
 }
 
-/// A short text, such as SHA256SUMS.
+/// Downloads a small text file, such as SHA256SUMS.
 pub(super) async fn download_text(client: &Client, bounds: &Bounds, url: &Url) -> Result<String, Miss> {
-    let local = |error: io::Error| Miss::Failed(format!("cannot be kept: {error}"));
+    let local = |error: io::Error| Miss::Failed(format!("cannot save the download: {error}"));
     let bounds = Bounds { archive: bounds.sums, ..bounds.clone() };
     let mut file = File::from_std(tempfile::tempfile().map_err(local)?);
     download(client, &bounds, url, &mut file, &|_| {}).await?;
@@ -132,12 +132,12 @@ pub(super) async fn download_text(client: &Client, bounds: &Bounds, url: &Url) -
     tokio::io::AsyncSeekExt::rewind(&mut file).await.map_err(local)?;
     tokio::io::AsyncReadExt::read_to_string(&mut file, &mut text)
         .await
-        .map_err(|_| Miss::Failed("it is no text".into()))?;
+        .map_err(|_| Miss::Failed("it is not a text file".into()))?;
     Ok(text)
 }
 
 enum Failure {
-    /// Trying again changes nothing.
+    /// Retrying will not help.
     Final(Miss),
     Passing(String),
 }
@@ -152,13 +152,17 @@ async fn download_once(
     let response = client.get(url.clone()).send().await.map_err(|error| classify(&error))?;
     check_status(&response)?;
     let total = response.content_length().map(Bytes);
-    let too_big =
-        || Failure::Final(Miss::Failed(format!("it is larger than {}, which no release of etcd is", bounds.archive)));
+    let too_big = || {
+        Failure::Final(Miss::Failed(format!(
+            "it is larger than {}, which is too large for an etcd release",
+            bounds.archive
+        )))
+    };
     if total.is_some_and(|total| total > bounds.archive) {
         return Err(too_big());
     }
-    let local = |error: io::Error| Failure::Final(Miss::Failed(format!("cannot be kept: {error}")));
-    // What an earlier try has left is written over.
+    let local = |error: io::Error| Failure::Final(Miss::Failed(format!("cannot save the download: {error}")));
+    // Discard what an earlier attempt wrote.
     file.set_len(0).await.map_err(local)?;
     tokio::io::AsyncSeekExt::rewind(file).await.map_err(local)?;
     let mut hasher = sha2::Sha256::new();
@@ -183,7 +187,7 @@ fn check_status(response: &Response) -> Result<(), Failure> {
     if status == StatusCode::OK {
         return Ok(());
     }
-    let seen = format!("it answers {status}");
+    let seen = format!("the server returned {status}");
     Err(match status {
         StatusCode::NOT_FOUND | StatusCode::GONE => Failure::Final(Miss::NotThere(seen)),
         StatusCode::TOO_MANY_REQUESTS | StatusCode::REQUEST_TIMEOUT => Failure::Passing(seen),
@@ -192,7 +196,8 @@ fn check_status(response: &Response) -> Result<(), Failure> {
     })
 }
 
-/// reqwest's own text repeats the URL, which may hold a secret; its causes do not.
+/// Returns the root cause of `error`. reqwest's own message includes the URL, which may contain a secret, but its
+/// causes do not.
 fn deepest_cause(error: &reqwest::Error) -> Option<String> {
     let mut deepest = std::error::Error::source(error)?;
     while let Some(inner) = deepest.source() {
@@ -203,7 +208,7 @@ fn deepest_cause(error: &reqwest::Error) -> Option<String> {
 
 fn classify(error: &reqwest::Error) -> Failure {
     let seen = match (error.is_timeout(), deepest_cause(error)) {
-        (true, _) => "nothing came for too long".to_owned(),
+        (true, _) => "the request timed out".to_owned(),
         (false, Some(deepest)) => deepest,
         (false, None) => "the request failed".to_owned(),
     };

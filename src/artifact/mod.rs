@@ -1,9 +1,9 @@
-//! Artifact: gets releases of etcd, and vouches for what it got.
+//! Fetches, verifies and caches etcd releases.
 //!
-//! In come the declared sources, a version and a platform; out goes a [`Release`]: programs in the cache, with their
-//! digests and how they were checked; or an error that lists each source and what was seen there. An archive's digest
-//! is compared before it is unpacked, only etcd's own programs are taken out of it, and they are for the platform that
-//! was asked for. This room never runs what it fetched, and knows nothing of hosts and plans.
+//! The input is the declared sources, a version and a platform. The output is a [`Release`] (the cached programs, their
+//! digests and how they were verified), or an error that lists each source and why it failed. An archive's digest is
+//! checked before it is unpacked, only etcd's own programs are extracted, and they must match the requested platform.
+//! This module never runs what it fetches, and knows nothing about hosts or plans.
 
 mod cache;
 mod digests;
@@ -35,18 +35,18 @@ use self::unpack::Limits;
 use crate::spec::model::ReleaseSource;
 use crate::units::{Bytes, Sha256, Version};
 
-/// A release on this machine, checked.
+/// A verified release on this machine.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Release {
     pub version: Version,
     pub platform: Platform,
-    /// The folder in the cache. Absolute.
+    /// The absolute path of the release's directory in the cache.
     pub dir: PathBuf,
-    /// By name: `etcd`, `etcdctl`, and `etcdutl` where the release has it.
+    /// The programs by name: `etcd`, `etcdctl`, and `etcdutl` if the release has it.
     pub binaries: BTreeMap<String, Binary>,
-    /// Where it came from: a URL, without user, password and query.
+    /// The URL that the release came from, without user name, password or query.
     pub source: String,
-    /// Of the archive; `None` when the source was a folder.
+    /// The digest of the archive, or `None` if the source was a directory.
     pub archive_sha256: Option<Sha256>,
     pub checked: Checked,
 }
@@ -58,34 +58,34 @@ pub struct Binary {
     pub size: Bytes,
 }
 
-/// By what the archive was checked.
+/// How the archive was verified.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Checked {
-    /// By a digest in the spec or in quorate's own knowledge.
+    /// Against a digest in the spec or in quorate's built-in knowledge.
     Pinned,
-    /// By a `SHA256SUMS` file that the source has.
+    /// Against the source's `SHA256SUMS` file.
     Sums,
-    /// By nothing: what came first is trusted, and from then on nothing else is.
+    /// Not verified. The first download is trusted, and later ones must match it.
     FirstUse,
 }
 
-/// How far a download is.
+/// The progress of a download.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Fetched {
     pub done: Bytes,
-    /// Where the source says how much it is.
+    /// The total size, if the source reports it.
     pub total: Option<Bytes>,
 }
 
-/// Reads a release that is in the cache, so that [`resolve`] has its digests at hand later in the same process. For while
-/// something else is waited for.
+/// Hashes a cached release in advance, so that a later [`resolve`] in this process already has its digests. Call it
+/// while waiting for something else.
 pub async fn warm_up(sources: &[ReleaseSource], version: &Version, platform: &Platform, cache: &Path) {
-    // What cannot be read is told when it is needed.
+    // Read errors are reported later, when the release is needed.
     let _ = in_cache(sources, version, platform, cache).await;
 }
 
-/// The release, if it is in the cache and one of `sources` still vouches for it. Nothing is fetched.
+/// Returns the release if it is cached and still matches one of `sources`. Fetches nothing.
 pub async fn in_cache(
     sources: &[ReleaseSource],
     version: &Version,
@@ -99,8 +99,8 @@ pub async fn in_cache(
     found
 }
 
-/// Gets a release: from the cache, or from the first of `sources` that has it. `known` gives the digest of an upstream
-/// file by its name, where quorate's own knowledge has it.
+/// Returns a release from the cache, or fetches it from the first of `sources` that has it. `known` maps an upstream
+/// file name to its digest in quorate's built-in knowledge, if there is one.
 pub async fn resolve(
     sources: &[ReleaseSource],
     version: &Version,

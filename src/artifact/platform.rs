@@ -1,10 +1,10 @@
-//! For which machines a release is, and whether a program is for such a machine.
+//! Release platforms, and the check that a program was built for one.
 
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// As release files name it: `linux` and `amd64`.
+/// An operating system and architecture as they appear in release file names, such as `linux` and `amd64`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Platform {
     pub os: String,
@@ -17,7 +17,7 @@ impl Platform {
         Self { os: "linux".into(), arch: arch.into() }
     }
 
-    /// The machine that quorate runs on.
+    /// Returns the platform that quorate is running on.
     #[must_use]
     pub fn of_controller() -> Self {
         let arch = match std::env::consts::ARCH {
@@ -41,7 +41,7 @@ impl fmt::Display for Platform {
     }
 }
 
-/// How the ELF header (elf(5)) of a program says what it runs on.
+/// The fields of an ELF header (elf(5)) that identify a program's architecture.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Machine {
     arch: &'static str,
@@ -66,13 +66,13 @@ fn machine_of(arch: &str) -> Option<Machine> {
     MACHINES.into_iter().find(|machine| machine.arch == arch)
 }
 
-/// How many bytes of a file [`check_program`] looks at.
+/// The number of leading bytes that [`check_program`] needs.
 pub(super) const HEADER: usize = 20;
 
-/// Whether a file that starts with `head` is a program for `platform`; else what it is.
+/// Checks that a file starting with `head` is a program for `platform`. The error describes what it is instead.
 pub(super) fn check_program(head: &[u8], platform: &Platform) -> Result<(), String> {
     let [0x7f, b'E', b'L', b'F', class, order, ..] = *head else {
-        let what = if head.starts_with(b"#!") { "a script" } else { "no Linux program (no ELF header)" };
+        let what = if head.starts_with(b"#!") { "a script" } else { "not a Linux program (no ELF header)" };
         return Err(what.into());
     };
     let number = match (head.get(18..HEADER), order) {
@@ -83,7 +83,7 @@ pub(super) fn check_program(head: &[u8], platform: &Platform) -> Result<(), Stri
     match MACHINES.iter().find(|known| (known.class, known.order, known.number) == (class, order, number)) {
         Some(known) if known.arch == platform.arch => Ok(()),
         Some(known) => Err(format!("a program for {}, not for {}", known.arch, platform.arch)),
-        None => Err(format!("a program for another machine (ELF machine {number}), not for {}", platform.arch)),
+        None => Err(format!("a program for another architecture (ELF machine {number}), not for {}", platform.arch)),
     }
 }
 
@@ -91,7 +91,7 @@ pub(super) fn check_program(head: &[u8], platform: &Platform) -> Result<(), Stri
 pub(super) mod tests {
     use super::*;
 
-    /// The first bytes of a program for `arch`.
+    /// Returns the first bytes of a program for `arch`.
     pub fn elf(arch: &str) -> Vec<u8> {
         let machine = machine_of(arch).unwrap();
         let mut head = vec![0x7f, b'E', b'L', b'F', machine.class, machine.order, 1];
@@ -110,7 +110,7 @@ pub(super) mod tests {
         }
         let wrong = check_program(&elf("arm64"), &Platform::linux("amd64")).unwrap_err();
         assert_eq!(wrong, "a program for arm64, not for amd64");
-        // Our own program, as the compiler made it.
+        // The test binary itself is a real ELF file.
         let own = std::fs::read(std::env::current_exe().unwrap()).unwrap();
         assert_eq!(check_program(&own[..HEADER], &Platform::of_controller()), Ok(()));
         for broken in [&b""[..], b"#!/bin/sh\nexit 0", b"\x7fELF", b"\x7fELF\x02\x07aaaaaaaaaaaaaaaaaa", &[0; 64]] {

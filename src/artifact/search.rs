@@ -1,4 +1,4 @@
-//! Asks the sources one after the other, and the cache before them.
+//! Searches for a release in the cache, then in each source in order.
 
 use std::collections::BTreeMap;
 use std::os::unix::fs::DirBuilderExt as _;
@@ -17,13 +17,13 @@ pub(super) struct Search<'a> {
     pub version: &'a Version,
     pub platform: &'a Platform,
     pub cache: &'a Path,
-    /// Made when first needed: that takes longer than to look into the cache.
+    /// Built on first use, because building it takes longer than a cache lookup.
     pub client: OnceLock<reqwest::Client>,
     pub bounds: Bounds,
     pub limits: Limits,
 }
 
-/// What a source gave.
+/// The result of trying one source.
 enum Outcome {
     Here(Release),
     Missing(String),
@@ -58,7 +58,7 @@ impl Search<'_> {
         Err(ArtifactError::NoSource { version: self.version.clone(), platform: self.platform.clone(), attempts })
     }
 
-    /// Where there can be none, another source may be a file.
+    /// Returns the HTTP client. A failure is not fatal, because another source may be a local file.
     fn client(&self) -> Result<&reqwest::Client, Miss> {
         if let Some(client) = self.client.get() {
             return Ok(client);
@@ -77,8 +77,8 @@ impl Search<'_> {
         self.look_in_cache(all.iter()).await.ok().flatten()
     }
 
-    /// A cached release serves when it came from a source that is still declared, and still has the digest that is
-    /// asked for there. What lies on this machine is compared with the cache each time.
+    /// Returns the cached release if it came from a source that is still declared, and has the digest that the source
+    /// pins. A local source is compared with the cache every time.
     async fn look_in_cache(&self, wanted: impl Iterator<Item = &Wanted>) -> Result<Option<Release>, ArtifactError> {
         let place = cache::place(self.cache, self.version, self.platform);
         let (version, platform, cache) = (self.version.clone(), self.platform.clone(), self.cache.to_owned());
@@ -136,7 +136,7 @@ impl Search<'_> {
             Err(seen) => return Ok(Outcome::Missing(seen)),
             Ok(None) => Checked::FirstUse,
             Ok(Some((expected, checked))) if expected == digest => {
-                tracing::debug!(source = wanted.name, %digest, "the digest is as expected");
+                tracing::debug!(source = wanted.name, %digest, "the digest matches");
                 checked
             }
             Ok(Some((expected, checked))) => return Err(wrong_digest(wanted, digest, expected, checked)),
@@ -161,8 +161,8 @@ impl Search<'_> {
         if wanted.pin.is_some() || wanted.sums != Sums::None {
             return Err(ArtifactError::Refused {
                 source_name: wanted.name.clone(),
-                reason: "it is a folder, and `sha256` is the digest of an archive".into(),
-                fix: "name the .tar.gz, or take `sha256` and `sha256sums` out".into(),
+                reason: "it is a directory, but `sha256` is the digest of an archive".into(),
+                fix: "point the source at the .tar.gz file, or remove `sha256` and `sha256sums`".into(),
             });
         }
         let (path, platform, limits) = (path.to_owned(), self.platform.clone(), self.limits);
@@ -203,8 +203,8 @@ impl Search<'_> {
         .await
     }
 
-    /// The digest that the archive must have, and who says so; `None` when nobody does. An inner error is what was
-    /// seen instead of an answer.
+    /// Returns the digest that the archive must have and where it comes from, or `None` if no digest is available. The
+    /// inner error says why the checksum file could not be read.
     async fn expected(&self, wanted: &Wanted) -> Result<Result<Option<(Sha256, Checked)>, String>, ArtifactError> {
         if let Some(pin) = wanted.pin {
             return Ok(Ok(Some((pin, Checked::Pinned))));
@@ -225,16 +225,17 @@ impl Search<'_> {
                 Err(error) => return Ok(Err(format!("{}: {error}", path.display()))),
             },
         };
-        // A mirror may have renamed the archive: its sums may name it either way.
+        // A mirror may have renamed the archive, so its checksum file may list either name.
         let upstream = format!("{}.tar.gz", top_folder(self.version, self.platform));
         let own = wanted.name.rsplit('/').next().unwrap_or_default();
         match find_in_sums(&text, own).or_else(|| find_in_sums(&text, &upstream)) {
             Some(digest) => Ok(Ok(Some((digest, Checked::Sums)))),
             None => Err(ArtifactError::Refused {
                 source_name: wanted.name.clone(),
-                reason: format!("{sums_name} does not name {own}"),
-                fix: "see whether the file belongs to this release; or pin its digest: `sha256` in the release block"
-                    .into(),
+                reason: format!("{sums_name} does not list {own}"),
+                fix:
+                    "check that the file belongs to this release, or pin its digest with `sha256` in the release block"
+                        .into(),
             }),
         }
     }
@@ -249,7 +250,7 @@ impl Search<'_> {
             Ok(Err(Refusal::Content(reason))) => Err(ArtifactError::Refused {
                 source_name: wanted.name.clone(),
                 reason,
-                fix: format!("see what is served there: it must be etcd {} for {}", self.version, self.platform),
+                fix: format!("check the file at that source: it must be etcd {} for {}", self.version, self.platform),
             }),
             Ok(Err(Refusal::Local(error))) => Err(self.cache_error(&error)),
             Err(error) => Err(self.cache_error(&std::io::Error::other(error))),
@@ -267,18 +268,18 @@ impl Search<'_> {
     }
 
     fn cache_error(&self, error: &std::io::Error) -> ArtifactError {
-        ArtifactError::Cache { path: self.cache.to_owned(), reason: format!("the release cannot be kept: {error}") }
+        ArtifactError::Cache { path: self.cache.to_owned(), reason: format!("cannot cache the release: {error}") }
     }
 }
 
-/// Copies an archive that lies on this machine, so that what is checked is what is unpacked. An error is what was seen.
+/// Copies a local archive, so that the verified bytes are the ones that get unpacked. Returns its digest.
 fn copy_in(from: &Path, to: &Path, most: Bytes) -> Result<Sha256, String> {
     let meta = std::fs::metadata(from).map_err(|error| error.to_string())?;
     if !meta.is_file() {
-        return Err("it is neither a file nor a folder".into());
+        return Err("it is neither a file nor a directory".into());
     }
     if meta.len() > most.0 {
-        return Err(format!("it is larger than {most}, which no release of etcd is"));
+        return Err(format!("it is larger than {most}, which is too large for an etcd release"));
     }
     std::fs::copy(from, to).and_then(|_| DIGESTS.of(to)).map_err(|error| error.to_string())
 }
@@ -290,7 +291,8 @@ async fn read_sums(path: &Path, most: Bytes) -> std::io::Result<String> {
     Ok(text)
 }
 
-/// Whether what lies at `path` is what `release` was made from. A source that is gone says nothing against the cache.
+/// Returns whether `path` still has the contents that `release` was made from. A missing source does not invalidate the
+/// cache.
 fn source_is_unchanged(path: &Path, release: &Release) -> bool {
     match release.archive_sha256 {
         Some(digest) => DIGESTS.of(path).map_or(!path.exists(), |now| now == digest),
@@ -305,11 +307,13 @@ fn source_is_unchanged(path: &Path, release: &Release) -> bool {
 fn wrong_digest(wanted: &Wanted, seen: Sha256, expected: Sha256, checked: Checked) -> ArtifactError {
     let who = match checked {
         Checked::Pinned => "the pinned digest",
-        Checked::Sums | Checked::FirstUse => "its SHA256SUMS",
+        Checked::Sums | Checked::FirstUse => "the digest in its SHA256SUMS",
     };
     ArtifactError::Refused {
         source_name: wanted.name.clone(),
-        reason: format!("its sha256 is {seen}, {who} says {expected}: it was damaged, cut short or replaced"),
-        fix: "compare with the digest that etcd's release page shows; fetch again, or name another source".into(),
+        reason: format!(
+            "its sha256 is {seen}, but {who} is {expected}: the archive is corrupt, truncated or has been replaced"
+        ),
+        fix: "compare it with the digest on etcd's release page, then fetch it again or use another source".into(),
     }
 }

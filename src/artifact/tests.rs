@@ -1,4 +1,4 @@
-//! The room as a whole: a web server of the test's own, files, and the cache.
+//! Tests of the whole module, using a local web server, local files and the cache.
 
 use std::collections::BTreeMap;
 use std::os::unix::fs::PermissionsExt;
@@ -47,7 +47,7 @@ fn pinned(url: &str, digest: Sha256) -> ReleaseSource {
     ReleaseSource::Url(UrlSource { sha256: [("3.5.33-amd64".to_owned(), digest)].into(), ..source(url) })
 }
 
-/// A web server that answers each path by one whole text, header and all; counts requests.
+/// A web server that sends a fixed raw response, headers included, for each path, and counts requests.
 struct Server {
     base: String,
     requests: Arc<AtomicUsize>,
@@ -56,9 +56,9 @@ struct Server {
 #[derive(Clone)]
 enum Answer {
     Whole(Vec<u8>),
-    /// Sends this, then keeps the connection open and says nothing.
+    /// Sends these bytes, then keeps the connection open without sending more.
     Silent(Vec<u8>),
-    /// Closes in the middle for the first so many requests, then answers whole.
+    /// Closes the connection halfway for the first N requests, then sends the whole response.
     CutFirst(usize, Vec<u8>),
 }
 
@@ -151,7 +151,7 @@ async fn a_pinned_release_is_fetched_once_and_verified_each_time() {
     assert_eq!(get(cache.path(), &sources).await.unwrap(), release);
     assert_eq!(server.requests(), 2);
     assert_eq!(Sha256::of(&std::fs::read(etcd).unwrap()), release.binaries["etcd"].sha256);
-    // Nothing unfinished lies about.
+    // No staging directory is left behind.
     assert_eq!(std::fs::read_dir(cache.path().join("releases")).unwrap().count(), 1);
 }
 
@@ -200,11 +200,11 @@ async fn the_first_source_that_has_it_serves_and_each_failure_is_listed() {
         ("/broken", "503 Service Unavailable (tried 3 times)"),
         ("http://mirror.example/etcd.tar.gz", "pinned digest"),
         ("file:///no/such/etcd.tar.gz", "No such file"),
-        ("ftp://mirror.example/etcd.tar.gz", "not understood"),
+        ("ftp://mirror.example/etcd.tar.gz", "not supported"),
     ] {
         assert!(text.lines().any(|line| line.contains(at) && line.contains(said)), "{at} {said}: {text}");
     }
-    // 404 and 403 are asked once, 503 three times.
+    // 404 and 403 are requested once each, and 503 three times.
     assert_eq!(server.requests(), 5);
     let mut sources = bad;
     sources.push(pinned(&server.url("/good"), digest));
@@ -232,11 +232,11 @@ async fn silence_size_and_redirects_are_bounded() {
     .await;
     let cache = tempfile::tempdir().unwrap();
     for (path, expected) in [
-        ("/silent", "nothing came for too long (tried 3 times)"),
-        ("/stalls", "nothing came for too long (tried 3 times)"),
+        ("/silent", "the request timed out (tried 3 times)"),
+        ("/stalls", "the request timed out (tried 3 times)"),
         ("/huge", "larger than 1.0 MB"),
         ("/endless", "larger than 1.0 MB"),
-        ("/loop", "redirects too often"),
+        ("/loop", "too many redirects"),
     ] {
         let started = Instant::now();
         let said = seen(get(cache.path(), &[pinned(&server.url(path), digest)]).await.unwrap_err());
@@ -280,22 +280,22 @@ async fn a_file_is_checked_by_sums_or_by_a_pin_or_marked_as_first_use() {
     assert!(said.contains("SHA256SUMS") && said.contains("No such file"), "{said}");
     std::fs::write(&sums, format!("{digest}  another.tar.gz\n")).unwrap();
     let error = get(fresh().path(), std::slice::from_ref(&with_sums)).await.unwrap_err().to_string();
-    assert!(error.contains("does not name"), "{error}");
+    assert!(error.contains("does not list"), "{error}");
     std::fs::write(&sums, format!("{}  etcd-v3.5.33-linux-amd64.tar.gz\n", Sha256::of(b"other"))).unwrap();
     let error = get(fresh().path(), std::slice::from_ref(&with_sums)).await.unwrap_err().to_string();
-    assert!(error.contains("its SHA256SUMS says"), "{error}");
+    assert!(error.contains("the digest in its SHA256SUMS is"), "{error}");
     std::fs::write(&sums, format!("{digest}  etcd-v3.5.33-linux-amd64.tar.gz\n")).unwrap();
     assert_eq!(get(fresh().path(), &[with_sums]).await.unwrap().checked, Checked::Sums);
 
     let cache = fresh();
     let unchecked = [ReleaseSource::Url(source(&url))];
     assert_eq!(get(cache.path(), &unchecked).await.unwrap().checked, Checked::FirstUse);
-    // A pin that comes later and agrees is as good; one that does not agree asks the source again.
+    // A matching pin that is added later accepts the cached release. A different pin fetches from the source again.
     assert_eq!(get(cache.path(), &[pinned(&url, digest)]).await.unwrap().checked, Checked::Pinned);
     let error = get(cache.path(), &[pinned(&url, Sha256::of(b"other"))]).await.unwrap_err();
-    assert!(error.to_string().contains("the pinned digest says"), "{error}");
+    assert!(error.to_string().contains("the pinned digest is"), "{error}");
 
-    // The file goes: the cache serves. It comes back as something else: it is looked at anew, and refused.
+    // If the file is removed, the cache is used. If it comes back with other contents, it is checked again and refused.
     std::fs::remove_file(&path).unwrap();
     assert!(get(cache.path(), &unchecked).await.is_ok());
     std::fs::write(&path, b"something else").unwrap();

@@ -1,4 +1,4 @@
-//! Takes the programs out of an archive, and nothing else. What else the archive holds is never written anywhere.
+//! Extracts etcd's programs from an archive. Nothing else in the archive is ever written to disk.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -14,7 +14,7 @@ use super::platform::{HEADER, check_program};
 use super::{Binary, Platform};
 use crate::units::{Bytes, Sha256};
 
-/// The programs of a release, and whether each release has it (`etcdutl` came with 3.5).
+/// The programs of a release, and whether every release has them (`etcdutl` was added in 3.5).
 pub(super) const PROGRAMS: [(&str, Presence); 3] =
     [("etcd", Presence::Always), ("etcdctl", Presence::Always), ("etcdutl", Presence::Perhaps)];
 
@@ -24,12 +24,12 @@ pub(super) enum Presence {
     Perhaps,
 }
 
-/// What unpacking may cost. Tests set smaller ones.
+/// The size limits for unpacking. Tests use smaller ones.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Limits {
-    /// One program: those of etcd have 10 to 30 MB.
+    /// The maximum size of one program. etcd's programs are 10 to 30 MB.
     pub program: Bytes,
-    /// Everything that is in the archive, unpacked.
+    /// The maximum unpacked size of the whole archive.
     pub unpacked: Bytes,
     pub entries: usize,
 }
@@ -40,16 +40,16 @@ impl Default for Limits {
     }
 }
 
-/// Why nothing was taken.
+/// Why extraction failed.
 #[derive(Debug)]
 pub(super) enum Refusal {
-    /// What is wrong with what the source serves.
+    /// The source's content is invalid.
     Content(String),
-    /// What went wrong on this machine.
+    /// A local I/O error.
     Local(io::Error),
 }
 
-/// Unpacks the programs of the .tar.gz in `archive` into `into`; `top` is the one folder it must consist of.
+/// Extracts the programs of the .tar.gz in `archive` to `into`. Every entry must be under the directory `top`.
 pub(super) fn unpack(
     archive: File,
     top: &str,
@@ -57,7 +57,7 @@ pub(super) fn unpack(
     into: &Path,
     limits: Limits,
 ) -> Result<BTreeMap<String, Binary>, Refusal> {
-    let broken = |error: io::Error| Refusal::Content(format!("the archive is damaged: {error}"));
+    let broken = |error: io::Error| Refusal::Content(format!("the archive is corrupt: {error}"));
     let stream = Bounded { inner: GzDecoder::new(io::BufReader::new(archive)), left: limits.unpacked.0 };
     let mut archive = Archive::new(stream);
     let mut found = BTreeMap::new();
@@ -70,18 +70,18 @@ pub(super) fn unpack(
         let kind = entry.header().entry_type();
         let Some(program) = program_at(&path, kind, top).map_err(Refusal::Content)? else { continue };
         if found.contains_key(program) {
-            return Err(Refusal::Content(format!("it holds {program} twice")));
+            return Err(Refusal::Content(format!("it contains {program} twice")));
         }
         let binary = store(&mut entry, program, platform, into, limits.program)?;
         found.insert(program.to_owned(), binary);
     }
-    // To the end, so that gzip's own checksum is compared.
+    // Read to the end, so that gzip verifies its checksum.
     io::copy(&mut archive.into_inner(), &mut io::sink()).map_err(broken)?;
     check_complete(&found).map_err(Refusal::Content)?;
     Ok(found)
 }
 
-/// Takes the programs of a folder on this machine.
+/// Copies the programs from a local directory.
 pub(super) fn take_folder(
     folder: &Path,
     platform: &Platform,
@@ -90,7 +90,7 @@ pub(super) fn take_folder(
 ) -> Result<BTreeMap<String, Binary>, Refusal> {
     let mut found = BTreeMap::new();
     for (program, _) in PROGRAMS {
-        let unreadable = |error: io::Error| Refusal::Content(format!("{program} cannot be read: {error}"));
+        let unreadable = |error: io::Error| Refusal::Content(format!("cannot read {program}: {error}"));
         let mut file = match File::open(folder.join(program)) {
             Ok(file) => file,
             Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
@@ -107,12 +107,13 @@ pub(super) fn take_folder(
 
 fn check_complete(found: &BTreeMap<String, Binary>) -> Result<(), String> {
     match PROGRAMS.iter().find(|(program, presence)| *presence == Presence::Always && !found.contains_key(*program)) {
-        Some((program, _)) => Err(format!("it holds no {program}")),
+        Some((program, _)) => Err(format!("it does not contain {program}")),
         None => Ok(()),
     }
 }
 
-/// Which program an entry is; `None` for documents and folders; an error for what no release of etcd holds.
+/// Returns the program that an entry holds, or `None` for documents and directories. Fails for an entry that no etcd
+/// release contains.
 fn program_at(path: &Path, kind: EntryType, top: &str) -> Result<Option<&'static str>, String> {
     let shown = || path.display().to_string().chars().flat_map(char::escape_debug).take(200).collect::<String>();
     let mut names = Vec::new();
@@ -121,20 +122,20 @@ fn program_at(path: &Path, kind: EntryType, top: &str) -> Result<Option<&'static
             Component::Normal(name) => names.push(name.to_str().ok_or_else(|| format!("{}: not UTF-8", shown()))?),
             Component::CurDir => {}
             Component::RootDir | Component::Prefix(_) | Component::ParentDir => {
-                return Err(format!("it holds \"{}\", a path that leads out of its folder", shown()));
+                return Err(format!("it contains \"{}\", a path outside its directory", shown()));
             }
         }
     }
     if matches!(kind, EntryType::Char | EntryType::Block | EntryType::Fifo) {
-        return Err(format!("it holds \"{}\", which is a device or a pipe", shown()));
+        return Err(format!("it contains \"{}\", which is a device or a pipe", shown()));
     }
-    // Headers for the whole archive have no place in it.
+    // Global headers do not belong to any path in the archive.
     if kind == EntryType::XGlobalHeader || names.is_empty() {
         return Ok(None);
     }
     if names[0] != top {
         return Err(format!(
-            "it holds \"{}\", where everything should be below \"{top}\": another version or platform?",
+            "it contains \"{}\", but everything should be under \"{top}\"; it may be for another version or platform",
             shown()
         ));
     }
@@ -144,11 +145,11 @@ fn program_at(path: &Path, kind: EntryType, top: &str) -> Result<Option<&'static
     };
     match (program, kind) {
         (Some(_), EntryType::Regular | EntryType::Continuous) | (None, _) => Ok(program),
-        (Some(program), _) => Err(format!("{program} in it is not a plain file but a link, a folder or the like")),
+        (Some(program), _) => Err(format!("its {program} is not a regular file but a link, a directory or similar")),
     }
 }
 
-/// Copies one program, checks what it is, and returns its digest.
+/// Copies one program, checks its platform, and computes its digest.
 fn store(
     source: &mut dyn Read,
     program: &str,
@@ -168,25 +169,27 @@ fn store(
             Ok(0) => break,
             Ok(length) => length,
             Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
-            Err(error) => return Err(Refusal::Content(format!("{program} is damaged: {error}"))),
+            Err(error) => return Err(Refusal::Content(format!("{program} is corrupt: {error}"))),
         };
         let piece = &piece[..length];
         size += length as u64;
         if size > most.0 {
-            return Err(Refusal::Content(format!("{program} is larger than {most}, which none of etcd's is")));
+            return Err(Refusal::Content(format!(
+                "{program} is larger than {most}, which is too large for an etcd program"
+            )));
         }
         head.extend(piece.iter().take(HEADER - head.len()));
         hasher.update(piece);
         file.write_all(piece).map_err(Refusal::Local)?;
     }
     check_program(&head, platform).map_err(|what| Refusal::Content(format!("{program} is {what}")))?;
-    // The umask may have taken bits away.
+    // The umask may have cleared some bits.
     file.set_permissions(std::os::unix::fs::PermissionsExt::from_mode(0o700)).map_err(Refusal::Local)?;
     file.sync_all().map_err(Refusal::Local)?;
     Ok(Binary { path, sha256: Sha256(hasher.finalize().into()), size: Bytes(size) })
 }
 
-/// Ends with an error, not quietly, when more comes out than is accepted.
+/// A reader that fails, instead of silently truncating, when the input exceeds a limit.
 struct Bounded<R> {
     inner: R,
     left: u64,
@@ -198,7 +201,7 @@ impl<R: Read> Read for Bounded<R> {
         self.left = self
             .left
             .checked_sub(length as u64)
-            .ok_or_else(|| io::Error::other("unpacked, it is far larger than any release of etcd"))?;
+            .ok_or_else(|| io::Error::other("its unpacked size is far larger than any etcd release"))?;
         Ok(length)
     }
 }

@@ -1,4 +1,4 @@
-//! What a source would have to serve: pure, from the spec to a place and what is known of it.
+//! Resolves a source in the spec to a location and its expected digests, without I/O.
 
 use std::path::PathBuf;
 
@@ -8,13 +8,13 @@ use super::Platform;
 use crate::spec::model::{ReleaseSource, UrlSource};
 use crate::units::{Sha256, Version};
 
-/// One source, filled in for one release.
+/// A source, resolved for one release.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Wanted {
-    /// For messages and records: the URL without user, password and query.
+    /// The URL without user name, password or query, for messages and records.
     pub name: String,
     pub place: Place,
-    /// What the archive's digest must be.
+    /// The pinned digest of the archive.
     pub pin: Option<Sha256>,
     pub sums: Sums,
 }
@@ -22,22 +22,22 @@ pub(super) struct Wanted {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Place {
     Web(Url),
-    /// A .tar.gz or a folder on this machine.
+    /// A local .tar.gz file or directory.
     File(PathBuf),
 }
 
-/// Where a file with digests is.
+/// The location of a checksum file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Sums {
     None,
-    /// Upstream publishes none before 3.4.1: its absence is no error.
+    /// A file that may be missing, because upstream publishes none before 3.4.1.
     Perhaps(Url),
     Declared(Place),
 }
 
 impl Wanted {
-    /// `known` gives the digest of an upstream file by its name, where quorate's own knowledge has it. An error is what
-    /// is wrong with the source as declared.
+    /// Resolves `source`. `known` maps an upstream file name to its digest in quorate's built-in knowledge, if there is
+    /// one. An error holds the source's name and why its declaration is invalid.
     pub(super) fn new(
         source: &ReleaseSource,
         version: &Version,
@@ -79,7 +79,7 @@ impl Wanted {
                 if matches!(&sums, Place::Web(url) if url.scheme() == "http") && pin.is_none() {
                     return Err((
                         sums_name,
-                        "digests that come by http:// prove nothing: use https:// or file://".into(),
+                        "checksums fetched over http:// cannot be trusted: use https:// or file://".into(),
                     ));
                 }
                 Sums::Declared(sums)
@@ -89,13 +89,13 @@ impl Wanted {
     }
 }
 
-/// The one folder that an archive of etcd holds.
+/// Returns the name of the top-level directory in an etcd archive.
 pub(super) fn top_folder(version: &Version, platform: &Platform) -> String {
     format!("etcd-v{version}-{}-{}", platform.os, platform.arch)
 }
 
 fn place(text: &str) -> Result<(String, Place), (String, String)> {
-    let url = Url::parse(text).map_err(|error| (text.chars().take(200).collect(), format!("no URL: {error}")))?;
+    let url = Url::parse(text).map_err(|error| (text.chars().take(200).collect(), format!("invalid URL: {error}")))?;
     let name = shown(&url);
     match url.scheme() {
         "http" | "https" => Ok((name, Place::Web(url))),
@@ -103,14 +103,14 @@ fn place(text: &str) -> Result<(String, Place), (String, String)> {
             Ok(path) => Ok((name, Place::File(path))),
             Err(()) => Err((name, "a file:// URL needs an absolute path: file:///srv/etcd.tar.gz".into())),
         },
-        other => Err((name, format!("{other}:// is not understood: use https://, http:// or file://"))),
+        other => Err((name, format!("{other}:// is not supported: use https://, http:// or file://"))),
     }
 }
 
-/// A URL without what may be secret in it.
+/// Returns the URL without the parts that may contain secrets.
 pub(super) fn shown(url: &Url) -> String {
     let mut url = url.clone();
-    // Fails only for URLs that can have neither, such as file:///x.
+    // This fails only for URLs that cannot have credentials, such as file:///x.
     let _ = url.set_username("");
     let _ = url.set_password(None);
     url.set_query(None);
@@ -118,7 +118,8 @@ pub(super) fn shown(url: &Url) -> String {
     url.to_string()
 }
 
-/// The digest of `file` in a `SHA256SUMS` text: lines of a digest and a name, which may have a `*` before it.
+/// Finds the digest of `file` in a `SHA256SUMS` text. Each line has a digest and a name, which may be prefixed with
+/// `*`.
 pub(super) fn find_in_sums(text: &str, file: &str) -> Option<Sha256> {
     text.lines().find_map(|line| {
         let (digest, name) = line.trim().split_once(char::is_whitespace)?;
@@ -182,7 +183,7 @@ mod tests {
         assert!(wanted(pinned).is_ok());
         let mut sums = url("https://mirror/etcd.tar.gz");
         sums.sha256sums = Some("http://mirror/SHA256SUMS".into());
-        assert!(wanted(sums).unwrap_err().1.contains("prove nothing"));
+        assert!(wanted(sums).unwrap_err().1.contains("cannot be trusted"));
         for bad in ["ftp://mirror/x", "etcd.tar.gz", "", "file://host/etcd.tar.gz", "javascript:alert(1)"] {
             assert!(wanted(url(bad)).is_err(), "{bad}");
         }

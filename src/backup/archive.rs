@@ -1,5 +1,5 @@
-//! The v2 backup as it travels: a tar.gz of `member/snap/*.snap` and `member/wal/*.wal`. It comes from a host, so
-//! nothing else is accepted in it: no links, no other names, no more than the limits.
+//! The v2 backup archive: a tar.gz of `member/snap/*.snap` and `member/wal/*.wal`. It comes from a host, so nothing
+//! else is accepted: no links, no other names, and nothing beyond the size limits.
 
 use std::fs::File;
 use std::io::{BufReader, BufWriter, Read, Write};
@@ -12,16 +12,16 @@ use super::BackupError;
 use crate::etcd::shown;
 use crate::units::{Bytes, RaftIndex};
 
-/// Most bytes that a v2 backup may have, packed and unpacked.
+/// The maximum size of a v2 backup, packed and unpacked.
 pub(super) const PACKED_LIMIT: Bytes = Bytes::mebi(4 * 1024);
 const UNPACKED_LIMIT: Bytes = Bytes::mebi(16 * 1024);
 const MOST_FILES: u32 = 10_000;
 
-/// What an archive holds.
+/// A summary of an archive's contents.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(super) struct Contents {
     pub wal_files: u32,
-    /// Of the newest `.snap`.
+    /// The index of the newest `.snap`.
     pub snap_index: Option<RaftIndex>,
 }
 
@@ -52,12 +52,12 @@ fn unusable(problem: impl std::convert::Into<String>) -> BackupError {
 }
 
 pub(super) fn read_from(packed: impl Read, folder: Option<&Path>) -> Result<Contents, BackupError> {
-    let broken = |error: std::io::Error| unusable(format!("not a whole tar.gz: {error}"));
+    let broken = |error: std::io::Error| unusable(format!("not a complete tar.gz: {error}"));
     let mut unpacked = GzDecoder::new(packed).take(UNPACKED_LIMIT.0);
     let mut contents = Contents::default();
     let mut files = 0;
     if let Some(folder) = folder {
-        // Both are needed, also where one has nothing in it: 2.x does not start without `snap`.
+        // Both directories are needed even if one is empty: 2.x does not start without `snap`.
         for name in ["member/snap", "member/wal"] {
             let path = folder.join(name);
             let made = std::fs::DirBuilder::new().recursive(true).mode(0o700).create(&path);
@@ -84,17 +84,17 @@ pub(super) fn read_from(packed: impl Read, folder: Option<&Path>) -> Result<Cont
                     contents.snap_index = contents.snap_index.max(Some(index));
                     store(&mut entry, folder, &path)?;
                 }
-                _ => return Err(unusable(format!("it holds {}, which etcdctl does not put there", shown(&name)))),
+                _ => return Err(unusable(format!("it contains {}, which etcdctl does not create", shown(&name)))),
             }
         }
     }
-    // To the end: only there is the checksum of all of it.
+    // Read to the end, where the gzip checksum is.
     std::io::copy(&mut unpacked, &mut std::io::sink()).map_err(broken)?;
     if unpacked.limit() == 0 {
-        return Err(unusable(format!("more than {UNPACKED_LIMIT} unpacked")));
+        return Err(unusable(format!("more than {UNPACKED_LIMIT} when unpacked")));
     }
     if contents.wal_files == 0 {
-        return Err(unusable("it holds no write-ahead log"));
+        return Err(unusable("it contains no write-ahead log"));
     }
     Ok(contents)
 }
@@ -105,7 +105,7 @@ enum Place {
     Snap(PathBuf, RaftIndex),
 }
 
-/// Where an entry belongs; `None` for everything that does not belong there.
+/// Classifies an entry by its path. Returns `None` for anything that does not belong in the archive.
 fn place(path: &Path) -> Option<Place> {
     let mut parts = Vec::new();
     for part in path.components() {
@@ -130,7 +130,7 @@ fn place(path: &Path) -> Option<Place> {
     }
 }
 
-/// `0000000000000002-0000000000002711`.
+/// Parses a name such as `0000000000000002-0000000000002711`.
 fn hex_pair(text: &str) -> Option<(u64, u64)> {
     let (one, other) = text.split_once('-')?;
     let number = |text: &str| {
@@ -142,10 +142,10 @@ fn hex_pair(text: &str) -> Option<(u64, u64)> {
 
 fn store(entry: &mut impl Read, folder: Option<&Path>, name: &Path) -> Result<(), BackupError> {
     let Some(folder) = folder else {
-        // Read to its end all the same: that is what shows whether it is whole.
+        // Read the entry anyway, to check that it is complete.
         return std::io::copy(entry, &mut std::io::sink())
             .map(drop)
-            .map_err(|error| unusable(format!("not a whole tar.gz: {error}")));
+            .map_err(|error| unusable(format!("not a complete tar.gz: {error}")));
     };
     let path = folder.join(name);
     let wrong = |error: std::io::Error| BackupError::file(&path, &error);
@@ -156,9 +156,10 @@ fn store(entry: &mut impl Read, folder: Option<&Path>, name: &Path) -> Result<()
     std::io::copy(entry, &mut file).map(drop).map_err(wrong)
 }
 
-/// A log as every version reads it. The etcdctl of 3.0 and later ends each record at a multiple of eight bytes, says so in the highest
-/// byte of its length, and reserves room behind the last one: 2.x ends at its start on either, and later versions need neither
-/// (code v3.0.17:wal/encoder.go, code v2.3.8:wal/decoder.go, observed 2.3.8).
+/// Copies a WAL into the format that every version reads. Since 3.0, etcdctl pads each record to a multiple of eight
+/// bytes, records that in the highest byte of its length, and preallocates space after the last record. 2.x exits at
+/// startup on either, and later versions need neither (code v3.0.17:wal/encoder.go, code v2.3.8:wal/decoder.go,
+/// observed 2.3.8).
 fn without_padding(mut log: impl Read, mut to: impl Write) -> std::io::Result<()> {
     loop {
         let mut length = [0; 8];
@@ -171,14 +172,14 @@ fn without_padding(mut log: impl Read, mut to: impl Write) -> std::io::Result<()
         if length == 0 {
             break;
         }
-        // Only a padded one is below zero.
+        // Only a padded record has a negative length.
         let (record, padding) =
             if length < 0 { (length & 0x00ff_ffff_ffff_ffff, (length >> 56) & 7) } else { (length, 0) };
         to.write_all(&record.to_le_bytes())?;
         std::io::copy(&mut log.by_ref().take(record.unsigned_abs()), &mut to)?;
         std::io::copy(&mut log.by_ref().take(padding.unsigned_abs()), &mut std::io::sink())?;
     }
-    // What is left of the archive's entry is read all the same.
+    // Consume the rest of the archive entry.
     std::io::copy(&mut log, &mut std::io::sink())?;
     to.flush()
 }
@@ -208,7 +209,7 @@ mod tests {
     const WAL: &str = "member/wal/0000000000000000-0000000000000000.wal";
     const SNAP: &str = "member/snap/0000000000000002-0000000000002711.snap";
 
-    /// A name is written as it is, which the library's own builder refuses to do.
+    /// Builds an archive with the names written verbatim, which the `tar` crate's builder refuses to do.
     fn packed(entries: &[(&str, EntryType, &[u8])]) -> Vec<u8> {
         let mut tar = Vec::new();
         for (name, kind, content) in entries {
@@ -239,14 +240,14 @@ mod tests {
             without_padding(log, &mut out).unwrap();
             out
         };
-        // Five bytes, and three to the next multiple of eight: 0x80 | 3 in the highest byte.
+        // Five bytes plus three of padding: 0x80 | 3 in the highest byte.
         let padded = i64::from_le_bytes([5, 0, 0, 0, 0, 0, 0, 0x83]);
         let reserved = [0; 4096].as_slice();
         let log = [record(8, b"aligned!"), record(padded, b"fiveb\0\0\0"), record(8, b"the last"), reserved.to_vec()];
         let of_2_x = [record(8, b"aligned!"), record(5, b"fiveb"), record(8, b"the last")].concat();
         assert_eq!(plain(&log.concat()), of_2_x);
         assert_eq!(plain(&of_2_x), of_2_x);
-        // Cut off in the middle of a length, or of a record.
+        // Truncated in the middle of a length, or of a record.
         assert_eq!(plain(&of_2_x[..of_2_x.len() - 3]), of_2_x[..of_2_x.len() - 3]);
         assert_eq!(plain(&of_2_x[..19]), of_2_x[..19]);
     }
@@ -294,11 +295,11 @@ mod tests {
             (WAL, EntryType::Directory),
         ] {
             let text = problem(&packed(&[wal, (name, kind, b"")]));
-            assert!(text.contains("it holds"), "{name}: {text}");
+            assert!(text.contains("it contains"), "{name}: {text}");
         }
         assert!(problem(&packed(&[])).contains("no write-ahead log"));
-        assert!(problem(b"").contains("not a whole tar.gz"));
-        assert!(problem(b"<html>").contains("not a whole tar.gz"));
+        assert!(problem(b"").contains("not a complete tar.gz"));
+        assert!(problem(b"<html>").contains("not a complete tar.gz"));
     }
 
     #[test]

@@ -1,16 +1,16 @@
-//! A whole cluster out of a v2 backup, made on the controller before anything is stopped: the first member is started from
-//! the backup by `--force-new-cluster`, the others are added to it one by one, and last of all each gets its real peer URLs.
-//! Then all are ended, and each data directory is packed for its host. There the members find each other as any cluster
-//! does that was down.
+//! Builds a whole cluster from a v2 backup on the controller, before anything is stopped. The first member starts from
+//! the backup with `--force-new-cluster`, the others are added one by one, and finally each gets its real peer URLs.
+//! Then all are stopped, and each data directory is packed for its host. There the members find each other like any
+//! cluster that was down.
 //!
-//! Three things are not in the books:
+//! Three details are not in etcd's documentation:
 //!
-//! - The identity is made anew for each assembly (`etcdctl backup` of the backup): two clusters from one backup must not take
-//!   each other's messages.
-//! - The log in the backup has no v3 entries. So the first takes a raft snapshot and is started once more: from then on it
-//!   sends those who are added the snapshot with the database in it, not the log.
-//! - Peer URLs are changed while the connections between the members stand, the leader's last, and each member must say that
-//!   it knows all of them before it is ended.
+//! - Each assembly gets a new identity (by running `etcdctl backup` on the backup), so that two clusters from one
+//!   backup do not accept each other's messages.
+//! - The WAL in the backup has no v3 entries. So the first member takes a raft snapshot and is restarted. From then on
+//!   it sends new members the snapshot, which includes the database, instead of the log.
+//! - Peer URLs are changed while the members are still connected, the leader's last. Each member must report all new
+//!   URLs before it is stopped.
 
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
@@ -33,25 +33,25 @@ use crate::etcd::ListedMember;
 use crate::etcd::{Client, Consistency, Endpoint, EtcdError};
 use crate::units::{MemberId, MemberName, Revision};
 
-/// How often all of it is begun again because somebody else took a port.
+/// How many times the assembly is attempted if another process takes one of its ports.
 const PORT_ATTEMPTS: u32 = 3;
-/// Raft entries between two raft snapshots of the first member, so that it takes one soon.
+/// The number of raft entries between snapshots on the first member. It is low so that a snapshot comes soon.
 const SNAPSHOT_COUNT: &str = "10";
-/// Most quorum reads, each an entry, that are made for a raft snapshot.
+/// The maximum number of quorum reads, each of which appends an entry, that are made to trigger a raft snapshot.
 const MOST_READS: u32 = 400;
-/// How far members may be apart, in raft entries, and count as caught up.
+/// How many raft entries members may be apart and still count as caught up.
 const NEAR: u64 = 1;
 
-/// A cluster to be made.
+/// The inputs for assembling a cluster.
 pub struct Assembly<'a> {
     pub opened: &'a Opened,
     pub examined: &'a Examined,
     pub tools: &'a Tools<'a>,
-    /// With their real peer URLs.
+    /// The members, with their real peer URLs.
     pub members: &'a [(MemberName, Vec<String>)],
-    /// Where it is made; on the same file system as `out`.
+    /// The working directory. It must be on the same file system as `out`.
     pub scratch: &'a Path,
-    /// Where the packed data directories go, as `NAME.tar.gz`.
+    /// The directory for the packed data directories, which are named `NAME.tar.gz`.
     pub out: &'a Path,
 }
 
@@ -62,7 +62,7 @@ pub struct Assembled {
     pub packed: Packed,
 }
 
-/// Makes the cluster, proves that every member holds what the backup holds, packs it.
+/// Builds the cluster, verifies that every member has the backup's contents, and packs the data directories.
 pub async fn assemble(assembly: &Assembly<'_>) -> Result<Vec<Assembled>, BackupError> {
     let release = Release::find(assembly.tools).await?;
     let mut attempt = 0;
@@ -99,7 +99,7 @@ async fn attempt_in(assembly: &Assembly<'_>, release: &Release, place: &Path) ->
     Ok(assembled)
 }
 
-/// The cluster while it is made: nobody but us knows where it listens.
+/// The temporary cluster during assembly. Only quorate knows its addresses.
 struct Scratch<'a> {
     release: &'a Release,
     place: &'a Path,
@@ -109,15 +109,15 @@ struct Scratch<'a> {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Join {
-    /// The log of one member becomes a cluster of one.
+    /// Turns one member's WAL into a single-member cluster.
     ForceNewCluster,
     Existing,
 }
 
-/// How often a change of the member list is asked for: on a busy disk etcd answers that it had no time for it, as an internal error.
+/// How many times a membership change is attempted. On a busy disk, etcd reports a timeout as an internal error.
 const CHANGE_ATTEMPTS: u32 = 4;
 
-/// The same change made twice is made once.
+/// Sets a member's peer URLs. Retrying is safe, because the change is idempotent.
 async fn give_urls(client: &Client, member: MemberId, peer_urls: &[String]) -> Result<(), EtcdError> {
     let mut attempt = 1;
     loop {
@@ -128,7 +128,7 @@ async fn give_urls(client: &Client, member: MemberId, peer_urls: &[String]) -> R
     }
 }
 
-/// One member of it. Killed when dropped.
+/// One member of the temporary cluster. It is killed on drop.
 struct Node {
     name: MemberName,
     data_dir: PathBuf,
@@ -140,7 +140,7 @@ struct Node {
 }
 
 impl Scratch<'_> {
-    /// The first member: from the backup, with a raft snapshot, and reachable for others.
+    /// Starts the first member from the backup, makes it take a raft snapshot, and makes it reachable for the others.
     async fn found(&mut self, assembly: &Assembly<'_>, unpacked: &Path) -> Result<(), BackupError> {
         let Some((name, _)) = assembly.members.first() else { return Err(BackupError::Nothing) };
         let mut node = self.node(name)?;
@@ -151,7 +151,7 @@ impl Scratch<'_> {
         node.end(self.limit).await?;
         node.launch(self, Join::Existing)?;
         self.await_barrier(&mut node).await?;
-        // It says of itself that it is at http://localhost:2380: a member that is added before this is set dies.
+        // It advertises http://localhost:2380, and a member that is added before this is corrected crashes.
         let id = node.client.v2_status().await?.member_id;
         give_urls(&node.client, id, std::slice::from_ref(&node.peer_url)).await?;
         self.nodes.push(node);
@@ -160,14 +160,14 @@ impl Scratch<'_> {
 
     fn node(&self, name: &MemberName) -> Result<Node, BackupError> {
         let wrong = |error: std::io::Error| BackupError::file(self.place, &error);
-        // Both held at once, so that they differ.
+        // Bind both ports at once, so that they differ.
         let taken = [(Ipv4Addr::LOCALHOST, 0); 2].map(TcpListener::bind);
         let [client, peer] = taken;
         let (client, peer) = (client.map_err(wrong)?, peer.map_err(wrong)?);
         let client_address = client.local_addr().map_err(wrong)?;
         let peer_url = format!("http://{}", peer.local_addr().map_err(wrong)?);
         let client = Client::new(Endpoint {
-            label: format!("{name} of the cluster that is made here"),
+            label: format!("{name} of the temporary cluster"),
             dial: dialer_to(client_address),
             tls: None,
             http: Vec::new(),
@@ -178,7 +178,7 @@ impl Scratch<'_> {
         Ok(Node { name: name.clone(), data_dir, client_address, peer_url, client, process: None, log })
     }
 
-    /// The same backup under ids of its own; the database, which etcdctl leaves out, is moved along.
+    /// Copies the backup with new IDs, and moves the database along because etcdctl omits it.
     async fn renew_identity(&self, from: &Path, to: &Path) -> Result<(), BackupError> {
         let args = ["backup", "--data-dir", path_text(from)?, "--backup-dir", path_text(to)?];
         let etcdctl = self.release.dir.join("etcdctl");
@@ -207,7 +207,8 @@ impl Scratch<'_> {
         }
     }
 
-    /// Quorum reads are raft entries that change nothing: after some of them there is a raft snapshot of all that was before.
+    /// Triggers a raft snapshot of everything so far by making quorum reads, which are raft entries that change
+    /// nothing.
     async fn await_raft_snapshot(&self, node: &mut Node) -> Result<(), BackupError> {
         let (snap, before) = (node.data_dir.join("member/snap"), node.client.v2_status().await?.raft_index);
         let mut tick = tokio::time::interval(Duration::from_millis(5));
@@ -222,7 +223,7 @@ impl Scratch<'_> {
         Err(node.error(self.release, "it took no raft snapshot"))
     }
 
-    /// Adds one more, and waits until it has caught up and all see one leader.
+    /// Adds a member, and waits until it has caught up and all members agree on the leader.
     async fn join(&mut self, name: &MemberName) -> Result<(), BackupError> {
         let mut node = self.node(name)?;
         let end = Instant::now() + self.limit;
@@ -231,7 +232,8 @@ impl Scratch<'_> {
             tick.tick().await;
             let Some(first) = self.nodes.first_mut() else { return Err(BackupError::Nothing) };
             first.must_run(self.release)?;
-            // Refused while there is no leader: an added member changes what a quorum is.
+            // This is refused while there is no leader, which can happen because adding a member changes the quorum
+            // size.
             match first.client.v2_add_member(std::slice::from_ref(&node.peer_url)).await {
                 Ok(()) => break,
                 Err(error) if Instant::now() >= end => return Err(first.error(self.release, &error.to_string())),
@@ -244,8 +246,8 @@ impl Scratch<'_> {
         self.await_agreement().await
     }
 
-    /// Until every member's list has the one that was added: it asks any of them for the list when it starts, and ends
-    /// where it is not in it yet ("member count is unequal").
+    /// Waits until every member lists the new one. At startup the new member asks any of them for the list, and exits
+    /// if it is not in it yet ("member count is unequal").
     async fn await_listed(&mut self, peer_url: &str) -> Result<(), BackupError> {
         let end = Instant::now() + self.limit;
         let mut tick = tokio::time::interval(Duration::from_millis(50));
@@ -260,7 +262,7 @@ impl Scratch<'_> {
                 }
                 if Instant::now() >= end {
                     let why = listed.err().map_or_else(
-                        || format!("its list of members lacks the one at {peer_url}"),
+                        || format!("its member list lacks the member at {peer_url}"),
                         |error| error.to_string(),
                     );
                     return Err(node.error(self.release, &why));
@@ -286,7 +288,7 @@ impl Scratch<'_> {
             }
             let indexes = seen.iter().map(|(_, index)| *index);
             let apart = indexes.clone().max().unwrap_or_default() - indexes.min().unwrap_or_default();
-            // Each barrier is two entries that those who were asked before had not seen.
+            // Each barrier adds two entries that the members queried earlier had not seen.
             let near = apart <= NEAR + 2 * self.nodes.len() as u64;
             let one_leader =
                 seen.iter().all(|(leader, _)| leader.is_some() && Some(leader) == seen.first().map(|s| &s.0));
@@ -303,7 +305,7 @@ impl Scratch<'_> {
         }
     }
 
-    /// Every member holds what the backup holds, key by key.
+    /// Checks that every member has the backup's contents, key by key.
     async fn check(&self, assembly: &Assembly<'_>) -> Result<(), BackupError> {
         for node in &self.nodes {
             if let Some(expected) = &assembly.examined.v2 {
@@ -323,7 +325,8 @@ impl Scratch<'_> {
         Ok(())
     }
 
-    /// The leader's last: the connections to the others stand, so that each hears of all changes.
+    /// Sets the real peer URLs, the leader's last. The existing connections stay open, so every member receives all
+    /// changes.
     async fn give_real_urls(&mut self, members: &[(MemberName, Vec<String>)]) -> Result<(), BackupError> {
         let Some(first) = self.nodes.first() else { return Err(BackupError::Nothing) };
         let status = first.client.v2_status().await?;
@@ -334,7 +337,7 @@ impl Scratch<'_> {
         order.sort_by_key(|(id, _)| Some(*id) == status.leader);
         let leader = self.nodes.iter().find(|node| status.leader.is_some() && id_of(&node.name) == status.leader);
         let Some(leader) = leader.filter(|_| order.len() == members.len()) else {
-            return Err(first.error(self.release, "not every member is listed, or none leads"));
+            return Err(first.error(self.release, "not every member is listed, or there is no leader"));
         };
         for (id, urls) in order {
             give_urls(&leader.client, id, urls).await?;
@@ -363,7 +366,8 @@ impl Scratch<'_> {
         }
     }
 
-    /// Ends them one after the other, the leader first: it hands over to another that is still there.
+    /// Stops the members one by one, the leader first, so that it can transfer leadership to a member that is still
+    /// running.
     async fn end(&mut self) -> Result<Vec<(MemberName, PathBuf)>, BackupError> {
         let mut data_dirs = Vec::new();
         while !self.nodes.is_empty() {
@@ -386,7 +390,7 @@ impl Scratch<'_> {
         Ok(data_dirs)
     }
 
-    /// `--initial-cluster` of the next one.
+    /// Returns `--initial-cluster` for the next member.
     fn initial_cluster(&self, next: &Node) -> String {
         let all = self.nodes.iter().chain(std::iter::once(next));
         all.map(|node| format!("{}={}", node.name, node.peer_url)).collect::<Vec<_>>().join(",")
@@ -395,9 +399,9 @@ impl Scratch<'_> {
 
 fn differs(member: &MemberName, revision: Revision, found: u64, expected: u64) -> BackupError {
     BackupError::Differs {
-        what: "keys of the cluster that was made of it",
+        what: "keys of the assembled cluster",
         restored: format!("{member}: {found} keys at revision {revision}"),
-        live: format!("{expected} keys, or others, in the backup"),
+        live: format!("{expected} keys, or different ones, in the backup"),
     }
 }
 
@@ -413,7 +417,7 @@ fn are_listed(members: &[(MemberName, Vec<String>)], listed: &[ListedMember]) ->
         })
 }
 
-/// The raft index of the newest `.snap` file.
+/// Returns the raft index of the newest `.snap` file.
 fn newest_raft_snapshot(folder: &Path) -> Option<u64> {
     let entries = std::fs::read_dir(folder).ok()?.flatten();
     entries
@@ -457,7 +461,7 @@ impl Node {
 
     fn must_run(&mut self, release: &Release) -> Result<(), BackupError> {
         match self.process.as_mut().map(Child::try_wait) {
-            Some(Ok(Some(status))) => Err(self.error(release, &format!("it ended ({status})"))),
+            Some(Ok(Some(status))) => Err(self.error(release, &format!("it exited ({status})"))),
             _ => Ok(()),
         }
     }
@@ -471,13 +475,14 @@ impl Node {
         }
     }
 
-    /// By SIGTERM, so that everything is on the disk; what hangs is killed with its keeper.
+    /// Stops the member with SIGTERM, so that everything is flushed to disk. If it hangs, it is killed together with
+    /// its wrapper script.
     async fn end(&mut self, limit: Duration) -> Result<(), BackupError> {
         self.client.close().await;
         let Some(mut process) = self.process.take() else { return Ok(()) };
         let mut stdin = process.stdin.take();
         if let Some(stdin) = &mut stdin {
-            // Where it has ended already, nobody reads this.
+            // If it has already exited, the write fails harmlessly.
             let _ = stdin.write_all(b"end\n").await;
             let _ = stdin.flush().await;
         }
@@ -486,6 +491,6 @@ impl Node {
         }
         drop(stdin);
         let _ = tokio::time::timeout(ASK, process.wait()).await;
-        Err(BackupError::File { path: self.data_dir.clone(), reason: format!("etcd did not end within {limit:?}") })
+        Err(BackupError::File { path: self.data_dir.clone(), reason: format!("etcd did not stop within {limit:?}") })
     }
 }

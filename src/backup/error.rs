@@ -1,4 +1,4 @@
-//! Why a backup was not taken. Every message says which check failed, with what was seen on both sides.
+//! Backup errors. Each message names the check that failed, and the values on both sides.
 
 use std::path::PathBuf;
 
@@ -21,41 +21,41 @@ pub enum BackupError {
     Damaged { path: PathBuf, reason: String },
     #[error("{path} is not a usable etcd snapshot: {reason}")]
     NotASnapshot { path: PathBuf, reason: String },
-    #[error("{path}: there is a backup of that name already")]
+    #[error("{path}: a backup with that name already exists")]
     AlreadyThere { path: PathBuf },
-    #[error("\"{id}\" cannot name a backup: use letters, digits, '-', '_' and '.'")]
+    #[error("\"{id}\" is not a valid backup name: use letters, digits, '-', '_' and '.'")]
     Id { id: String },
-    #[error("nothing to back up was asked for")]
+    #[error("the request includes nothing to back up")]
     Nothing,
-    #[error("no etcdctl is known on {host} to take the v2 backup with")]
+    #[error("there is no known etcdctl on {host} to take the v2 backup with")]
     NoHostTool { host: String },
-    #[error("{member} belongs to cluster {found}, the backup is for cluster {expected}")]
+    #[error("{member} belongs to cluster {found}, but the backup is for cluster {expected}")]
     AnotherCluster { member: String, found: ClusterId, expected: ClusterId },
-    #[error("{member} is at revision {found}, the backup must hold revision {wanted}")]
+    #[error("{member} is at revision {found}, but the backup must include revision {wanted}")]
     TooOld { member: String, found: Revision, wanted: Revision },
     #[error("{program} does not run on this machine: {reason}")]
     CannotRun { program: PathBuf, reason: String },
-    #[error("{program} is etcd {found}, the trial restore was planned with {expected}")]
+    #[error("{program} is etcd {found}, but the test restore was planned with {expected}")]
     WrongRelease { program: PathBuf, found: String, expected: Version },
     #[error("`{command}` failed ({status}): {said}")]
     Tool { command: String, status: String, said: String },
-    #[error("the restored copy did not come up under etcd {version}: {reason}\n{log}")]
+    #[error("the restored copy did not start under etcd {version}: {reason}\n{log}")]
     TrialStart { version: Version, reason: String, log: String },
-    #[error("the restored copy is not the live cluster: {what}: restored {restored}, live {live}")]
+    #[error("the restored copy differs from the live cluster: {what}: restored {restored}, live {live}")]
     Differs { what: &'static str, restored: String, live: String },
-    #[error("the restored v2 keys are not the live ones: {problem}")]
+    #[error("the restored v2 keys differ from the live ones: {problem}")]
     V2Differs { problem: String },
     #[error("the v2 backup is not usable: {problem}")]
     Archive { problem: String },
-    #[error("the restored copy does not let us read it: {said}")]
+    #[error("the restored copy denied access: {said}")]
     AuthInTrial { said: String },
-    #[error("there is no backup {which} in {dir}; there is: {there}")]
+    #[error("there is no backup {which} in {dir}; available: {there}")]
     NoSuch { which: String, dir: PathBuf, there: String },
     #[error("{path}: {reason}")]
     NoPath { path: PathBuf, reason: String },
-    #[error("a cluster could not be made of the v2 backup: {member} under etcd {version}: {reason}\n{log}")]
+    #[error("cannot assemble a cluster from the v2 backup: {member} under etcd {version}: {reason}\n{log}")]
     Assembly { member: MemberName, version: Version, reason: String, log: String },
-    #[error("{attempts} attempts, and each time the cluster {meanwhile}")]
+    #[error("gave up after {attempts} attempts: each time, the cluster {meanwhile}")]
     TooBusy { attempts: u32, meanwhile: &'static str },
 }
 
@@ -64,9 +64,9 @@ impl Hinted for BackupError {
         let hint: &str = match self {
             Self::Etcd(error) => return error.hints(),
             Self::Host(error) => return error.hints(),
-            Self::File { .. } => "see that the folder of the backups is there, writable, with room on its disk",
+            Self::File { .. } => "check that the backup directory exists, is writable and has enough disk space",
             Self::Damaged { .. } => {
-                "use another backup (`quorate backup list` shows which there are), and find out what changed this one"
+                "use another backup (see `quorate backup list`), and find out what changed this one"
             }
             Self::NotASnapshot { .. } => "use a file that `etcdctl snapshot save` wrote, uncompressed and unchanged",
             Self::NoHostTool { .. } => "stage the release first",
@@ -74,16 +74,16 @@ impl Hinted for BackupError {
                 return vec![format!("check that {member} follows the leader, then try again")];
             }
             Self::CannotRun { .. } => {
-                "set verify = \"hash\" in the `backup` block (no trial restore), or run quorate on a machine like the members'"
+                "set verify = \"hash\" in the `backup` block (no test restore), or run quorate on the same platform \
+                 as the members"
             }
             Self::AuthInTrial { .. } => {
-                "its users and passwords are those of the time of the backup: set that `user` and `password` in the `client` block, or verify = \"hash\" in the `backup` block (no trial restore)"
+                "in the `client` block, set the `user` and `password` that were valid when the backup was taken, or \
+                 set verify = \"hash\" in the `backup` block (no test restore)"
             }
-            Self::NoSuch { .. } => "name one of these, or the path of a backup's folder or of a snapshot file",
-            Self::NoPath { .. } => {
-                "pass the id of a backup, the path of a backup's folder, or the path of a snapshot file"
-            }
-            Self::TooBusy { .. } => "try again when it is quieter",
+            Self::NoSuch { .. } => "pass one of these, or the path of a backup directory or snapshot file",
+            Self::NoPath { .. } => "pass a backup ID, or the path of a backup directory or snapshot file",
+            Self::TooBusy { .. } => "try again when it is less busy",
             _ => return Vec::new(),
         };
         vec![hint.to_owned()]
@@ -91,7 +91,7 @@ impl Hinted for BackupError {
 }
 
 impl BackupError {
-    /// What a restored copy answered. It has the users of its time.
+    /// Converts an error from a restored copy, which has the users from the time of the backup.
     pub(super) fn of_copy(error: EtcdError) -> Self {
         match error {
             EtcdError::Denied { .. } => Self::AuthInTrial { said: error.advised().seen },
@@ -107,7 +107,7 @@ impl BackupError {
         Self::NotASnapshot { path: path.into(), reason: reason.to_string() }
     }
 
-    /// Of a backup that was complete once.
+    /// Returns the error for a backup that was once complete.
     pub(super) fn damaged(path: impl Into<PathBuf>, error: &std::io::Error) -> Self {
         Self::Damaged { path: path.into(), reason: error.to_string() }
     }

@@ -1,5 +1,5 @@
-//! What a kept backup holds, found out by restoring it on trial with the release that it is to be restored to: nothing is
-//! restored for good that does not start.
+//! Determines what a stored backup contains, by a test restore with the release that it will be restored to. A backup
+//! that does not start is never restored for real.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -12,29 +12,29 @@ use crate::etcd::HashKv;
 use crate::etcd::{Consistency, KeyDigest, V2Tree};
 use crate::units::{Bytes, Minor, Revision};
 
-/// What every restored member must hold.
+/// What every restored member must contain.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Examined {
     pub v3: Option<ExaminedV3>,
-    /// `None` also where there was no trial.
+    /// Also `None` if there was no test restore.
     pub v2: Option<V2Tree>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ExaminedV3 {
     pub revision: Revision,
-    /// Every key was read. `None` where there was no trial and the manifest has none.
+    /// The digest of all keys. `None` if there was no test restore and the manifest has no digest.
     pub keys: Option<KeyDigest>,
-    /// Of the restored copy, where the release has it.
+    /// The HashKV of the restored copy, if the release supports it.
     pub hash_kv: Option<HashKv>,
-    /// Kinds of alarms that it holds: a restored cluster has them as well.
+    /// The kinds of alarms in the backup. A restored cluster inherits them.
     pub alarms: BTreeSet<String>,
-    /// etcd was told to go down to this minor, and a restored cluster remembers it.
+    /// The target of an enabled downgrade, which a restored cluster inherits.
     pub told_down_to: Option<Minor>,
 }
 
 impl Examined {
-    /// What its manifest says, without a trial.
+    /// Returns what the manifest records, without a test restore.
     #[must_use]
     pub fn by_manifest(manifest: &Manifest) -> Self {
         let v3 = manifest.v3.as_ref();
@@ -49,7 +49,7 @@ impl Examined {
     }
 }
 
-/// Restores it on trial in `scratch`.
+/// Runs a test restore of the backup in `scratch`.
 pub async fn examine(opened: &Opened, tools: &Tools<'_>, scratch: &Path) -> Result<Examined, BackupError> {
     let release = Release::find(tools).await?;
     let place = tempfile::Builder::new()
@@ -79,7 +79,7 @@ async fn examine_v3(opened: &Opened, release: &Release, place: &Path) -> Result<
         return Err(BackupError::Differs {
             what: "keys",
             restored: examined.keys.as_ref().map(shown).unwrap_or_default(),
-            live: format!("{} when it was taken", shown(keys)),
+            live: format!("{} when the backup was taken", shown(keys)),
         });
     }
     Ok(Some(examined))
@@ -115,7 +115,8 @@ async fn examine_v2(opened: &Opened, release: &Release, place: &Path) -> Result<
     Ok(Some(tree))
 }
 
-/// The v2 backup as a data directory, with the database of the snapshot in it where there is one. Its size, about.
+/// Unpacks the v2 backup into a data directory, with the snapshot's database if there is one. Returns the approximate
+/// size.
 pub(super) async fn unpack(opened: &Opened, data_dir: &Path) -> Result<Bytes, BackupError> {
     let Some(packed) = &opened.v2_archive else { return Ok(Bytes::default()) };
     archive::read(&packed.path, archive::Into::Folder(data_dir)).await?;

@@ -1,5 +1,5 @@
-//! Folders that are whole or not there: a backup is made in a hidden folder beside its final name and renamed at the
-//! end. What a killed controller leaves is known by its process id and swept by the next one.
+//! Creates backup directories atomically: a backup is written to a hidden directory next to its final name, and renamed
+//! at the end. The leftovers of a killed controller are recognized by its PID and removed by the next one.
 
 use std::io::ErrorKind;
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
@@ -9,12 +9,12 @@ use super::BackupError;
 
 const PRIVATE_DIR: u32 = 0o700;
 pub(super) const PRIVATE_FILE: u32 = 0o600;
-/// Longest name of a backup.
+/// The maximum length of a backup's name.
 const LONGEST_ID: usize = 100;
-/// Marks folders that are being made or removed: `.ID.PID.part`.
+/// The suffix of directories that are being created or removed: `.ID.PID.part`.
 const PART: &str = "part";
 
-/// A folder under way. Removed when dropped, unless it was kept.
+/// A backup directory in progress. It is removed on drop unless it was kept.
 pub(super) struct PartDir {
     path: PathBuf,
     destination: PathBuf,
@@ -42,7 +42,7 @@ impl PartDir {
         &self.path
     }
 
-    /// Gives the folder its name. From here on it is a backup.
+    /// Renames the directory to its final name, which makes it a backup.
     pub(super) fn keep(self) -> Result<PathBuf, BackupError> {
         sync_dir(&self.path)?;
         std::fs::rename(&self.path, &self.destination).map_err(|error| BackupError::file(&self.destination, &error))?;
@@ -55,12 +55,12 @@ impl PartDir {
 
 impl Drop for PartDir {
     fn drop(&mut self) {
-        // After `keep` there is nothing under this name any more.
+        // After `keep`, this path no longer exists.
         let _ = std::fs::remove_dir_all(&self.path);
     }
 }
 
-/// Removes a kept backup. It loses its name first, so that half of it is never taken for a backup.
+/// Removes a stored backup. It is renamed first, so that a half-removed one is never mistaken for a backup.
 pub(super) fn remove(dir: &Path, id: &str) -> Result<(), BackupError> {
     check_id(id)?;
     let (path, gone) = (dir.join(id), hidden(dir, id));
@@ -88,7 +88,7 @@ fn create_private(path: &Path) -> Result<(), BackupError> {
         .map_err(|error| BackupError::file(path, &error))
 }
 
-/// A new file that only this user may read.
+/// Creates a file that only this user can read.
 pub(super) async fn create_file(path: &Path) -> Result<tokio::fs::File, BackupError> {
     let mut options = std::fs::OpenOptions::new();
     options.write(true).create_new(true).mode(PRIVATE_FILE);
@@ -99,21 +99,24 @@ pub(super) fn sync_dir(path: &Path) -> Result<(), BackupError> {
     std::fs::File::open(path).and_then(|dir| dir.sync_all()).map_err(|error| BackupError::file(path, &error))
 }
 
-/// Folders of backups that were never finished, and of which the controller is gone.
+/// Returns the directories of unfinished backups whose controller has exited.
 pub fn orphans(dir: &Path) -> Vec<PathBuf> {
     let entries = std::fs::read_dir(dir).into_iter().flatten().flatten();
     entries.filter(|entry| entry.file_name().to_str().is_some_and(is_orphan)).map(|entry| entry.path()).collect()
 }
 
-/// Removes one of these.
+/// Removes one of the directories that [`orphans`] returns.
 pub fn remove_orphan(path: &Path) -> Result<(), BackupError> {
     if !path.file_name().and_then(|name| name.to_str()).is_some_and(is_orphan) {
-        return Err(BackupError::File { path: path.to_owned(), reason: "no rest of a backup".to_owned() });
+        return Err(BackupError::File {
+            path: path.to_owned(),
+            reason: "not a leftover of an unfinished backup".to_owned(),
+        });
     }
     std::fs::remove_dir_all(path).map_err(|error| BackupError::file(path, &error))
 }
 
-/// Removes what controllers that are no longer there have left. Failing to is no reason not to take a backup.
+/// Removes the leftovers of controllers that have exited. Errors are ignored, because they must not prevent a backup.
 fn sweep(dir: &Path) {
     for entry in std::fs::read_dir(dir).into_iter().flatten().flatten() {
         let name = entry.file_name();
@@ -167,7 +170,7 @@ mod tests {
     #[test]
     fn what_a_dead_controller_left_is_swept_and_nothing_else() {
         let root = tempfile::tempdir().unwrap();
-        // Above the largest process id there can be.
+        // Above the largest possible PID.
         let stale = root.path().join(".b1.4194999.part");
         let own = root.path().join(format!(".b2.{}.part", std::process::id()));
         let others = [".hidden", "b3", ".b4.part", ".b5.x.part"].map(|name| root.path().join(name));

@@ -1,4 +1,4 @@
-//! The manifest of a backup, and the folder of backups: list, prune, check again.
+//! A backup's manifest, and listing, pruning and verifying the backups in a directory.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read as _;
@@ -17,46 +17,46 @@ use crate::spec::model::Verify;
 use crate::units::{Bytes, ClusterId, ClusterName, MemberId, MemberName, Minor, RaftIndex, Revision, Sha256, Version};
 
 pub(super) const FILE: &str = "manifest.json";
-/// Its digest, as `sha256sum` writes and checks it. Older backups have none.
+/// The manifest's checksum file, in the format of `sha256sum`. Older backups have none.
 const SUM: &str = "manifest.json.sha256";
 pub(super) const SNAPSHOT: &str = "snapshot.db";
 pub(super) const V2_ARCHIVE: &str = "v2.tar.gz";
 const FORMAT: u32 = 1;
-/// Most bytes of a manifest that are read.
+/// The maximum size of a manifest.
 const LARGEST: u64 = 1024 * 1024;
 
-/// The newest backup of each minor of etcd stays so much longer than newer ones push it out, by when they were taken: it is all that
-/// leads back over several rungs.
+/// The newest backup of each etcd minor version is kept until the cluster's newest backup is this much younger. It is
+/// the only way to roll back across several rungs.
 const MINOR_STAYS: Duration = Duration::from_secs(30 * 24 * 3600);
 
-/// Most bytes that are read of the file with its digest.
+/// The maximum number of bytes that are read from the checksum file.
 const DIGEST_LINE: u64 = 200;
 
-/// What a backup holds and how that was checked.
+/// What a backup contains and how it was verified.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Manifest {
     pub format: u32,
-    /// That of the run that took it, and the name of its folder.
+    /// The ID of the run that took the backup, which is also the name of its directory.
     pub id: String,
-    /// Its name in the spec.
+    /// The cluster's name in the spec.
     pub cluster: ClusterName,
     pub cluster_id: ClusterId,
-    /// Taken from.
+    /// The member that the backup was taken from.
     pub member: MemberName,
     pub member_id: MemberId,
     pub server_version: Version,
     pub cluster_version: Option<Version>,
-    /// The release that took it and restored it.
+    /// The release that took the backup and ran its test restore.
     pub tools_version: Version,
-    /// It was taken by a run that then went on to change the cluster, to this version.
+    /// The target version, if the run that took the backup then continued to change the cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub before: Option<Version>,
-    /// RFC 3339, UTC.
+    /// When the backup was taken, as RFC 3339 in UTC.
     pub taken_at: String,
     pub duration_ms: u64,
     pub verify: Verify,
-    /// The member's raft index just before: the backup holds at least what was applied up to it.
+    /// The member's raft index just before the backup. The backup includes at least everything applied up to it.
     pub raft_index: RaftIndex,
     pub v3: Option<V3Content>,
     pub v2: Option<V2Content>,
@@ -67,11 +67,11 @@ pub struct Manifest {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct V3Content {
     pub size: Bytes,
-    /// Of the database: what stands at the end of the file.
+    /// The digest of the database, which is stored at the end of the snapshot file.
     pub sha256: Sha256,
-    /// Of the restored copy; without a trial restore, the one that it holds at least.
+    /// The revision of the restored copy. Without a test restore, the minimum revision that the snapshot includes.
     pub revision: Revision,
-    /// Of the restored copy, where all keys were read.
+    /// The digest of the restored copy's keys, if all keys were read.
     pub keys: Option<KeyDigest>,
 }
 
@@ -79,15 +79,16 @@ pub struct V3Content {
 #[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "BackupV2Content"))]
 pub struct V2Content {
     pub size: Bytes,
-    /// Of the file.
+    /// The digest of the archive.
     pub sha256: Sha256,
-    /// The newest raft snapshot inside, if there is one. It starts only with the db of the v3 snapshot beside it.
+    /// The index of the newest raft snapshot in the archive, if any. etcd starts from it only together with the db of
+    /// the accompanying v3 snapshot.
     pub snap_index: Option<RaftIndex>,
-    /// Of the restored copy.
+    /// The digest of the restored copy's keys.
     pub keys: Option<KeyDigest>,
 }
 
-/// One check that was made, and how it came out. A check that fails leaves no backup.
+/// One check and its result. A failed check leaves no backup.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "BackupCheck"))]
 pub struct Check {
@@ -102,7 +103,7 @@ impl std::fmt::Display for Check {
 }
 
 impl Kept {
-    /// What can be seen without reading all of it: whether its files are there, of the size that they had.
+    /// Checks that the backup's files exist and have their recorded sizes, without reading them.
     fn files_there(&self) -> Result<(), BackupError> {
         let parts = [
             (SNAPSHOT, self.manifest.v3.as_ref().map(|part| part.size)),
@@ -113,7 +114,7 @@ impl Kept {
             let path = self.path.join(name);
             let found = path.metadata().map_err(|error| BackupError::damaged(&path, &error))?.len();
             if found != size.0 {
-                let reason = format!("damaged: {found} bytes; {} were written", size.0);
+                let reason = format!("damaged: {found} bytes, but {} were written", size.0);
                 return Err(BackupError::Damaged { path, reason });
             }
         }
@@ -122,10 +123,10 @@ impl Kept {
 }
 
 impl Manifest {
-    /// What stands in `format`. A manifest with another is not read.
+    /// The value of `format`. A manifest with another value is rejected.
     pub const FORMAT: u32 = FORMAT;
 
-    /// Of all files.
+    /// Returns the total size of the backup's files.
     #[must_use]
     pub fn size(&self) -> Bytes {
         let v3 = self.v3.as_ref().map_or(0, |part| part.size.0);
@@ -147,7 +148,7 @@ impl Manifest {
         let wrong = |reason: String| BackupError::Damaged { path: path.clone(), reason };
         let size = path.metadata().map_err(|error| wrong(error.to_string()))?.len();
         if size > LARGEST {
-            return Err(wrong(format!("{size} bytes are too many for a manifest")));
+            return Err(wrong(format!("{size} bytes is too large for a manifest")));
         }
         let text = std::fs::read(&path).map_err(|error| wrong(error.to_string()))?;
         as_written(&text, &dir.join(SUM)).map_err(&wrong)?;
@@ -157,7 +158,7 @@ impl Manifest {
         }
         let head: Head = serde_json::from_slice(&text).map_err(|error| wrong(format!("not a manifest: {error}")))?;
         if head.format != FORMAT {
-            return Err(wrong(format!("format {}, this version of quorate reads format {FORMAT}", head.format)));
+            return Err(wrong(format!("format {}, but this version of quorate reads format {FORMAT}", head.format)));
         }
         serde_json::from_slice(&text).map_err(|error| wrong(format!("not a manifest: {error}")))
     }
@@ -170,7 +171,8 @@ async fn write_whole(path: &Path, bytes: &[u8]) -> Result<(), BackupError> {
     file.sync_all().await.map_err(wrong)
 }
 
-/// Whether a manifest is what was written. Its files are held against it, so it has to be right itself.
+/// Verifies a manifest against its checksum file. The backup's files are verified against the manifest, so it must be
+/// intact itself.
 fn as_written(text: &[u8], sum: &Path) -> Result<(), String> {
     let name = sum.display();
     let mut said = Vec::new();
@@ -182,8 +184,10 @@ fn as_written(text: &[u8], sum: &Path) -> Result<(), String> {
     let said = String::from_utf8_lossy(&said);
     let is = Sha256::of(text);
     match said.split_whitespace().next().and_then(|word| word.parse::<Sha256>().ok()) {
-        None => Err(format!("{name} holds no digest")),
-        Some(was) if was != is => Err(format!("it was changed since it was written: SHA-256 {is}; {name} says {was}")),
+        None => Err(format!("{name} contains no digest")),
+        Some(was) if was != is => {
+            Err(format!("it was changed after it was written: its SHA-256 is {is}, but {name} records {was}"))
+        }
         Some(_) => Ok(()),
     }
 }
@@ -195,7 +199,7 @@ pub struct Kept {
     pub manifest: Manifest,
 }
 
-/// What a folder of backups holds.
+/// The contents of a backup directory.
 #[derive(Debug, Default)]
 pub struct Listing {
     /// Oldest first.
@@ -203,16 +207,16 @@ pub struct Listing {
     pub broken: Vec<Broken>,
 }
 
-/// A folder among the backups that is none, or none any more.
+/// A directory among the backups that is not a valid backup, or no longer is.
 #[derive(Debug)]
 pub struct Broken {
-    /// The folder's name: the id of the backup that it may have been.
+    /// The directory's name, which is the ID of the backup that it may have been.
     pub id: String,
     pub error: BackupError,
 }
 
 impl Listing {
-    /// The complete backup of that id, if there is one; the error of a broken one.
+    /// Returns the complete backup with this ID, if any, or the error if that backup is broken.
     pub fn find(self, id: &str) -> Result<Option<Kept>, BackupError> {
         if let Some(broken) = self.broken.into_iter().find(|broken| broken.id == id) {
             return Err(broken.error);
@@ -221,7 +225,7 @@ impl Listing {
     }
 }
 
-/// Reads all manifests. A folder that is not there holds none.
+/// Reads all manifests. A missing directory has no backups.
 pub fn list(dir: &Path) -> Result<Listing, BackupError> {
     let entries = match std::fs::read_dir(dir) {
         Ok(entries) => entries,
@@ -248,11 +252,11 @@ pub fn list(dir: &Path) -> Result<Listing, BackupError> {
     Ok(listing)
 }
 
-/// The backup in a folder of that name.
+/// Reads the backup in a directory with this name.
 fn read_kept(path: PathBuf, id: &str) -> Result<Kept, BackupError> {
     let manifest = Manifest::read(&path)?;
     if manifest.id != id {
-        let reason = format!("its manifest is of {}", crate::etcd::shown(manifest.id.as_bytes()));
+        let reason = format!("its manifest belongs to backup {}", crate::etcd::shown(manifest.id.as_bytes()));
         return Err(BackupError::Damaged { path, reason });
     }
     let kept = Kept { path, manifest };
@@ -260,39 +264,39 @@ fn read_kept(path: PathBuf, id: &str) -> Result<Kept, BackupError> {
     Ok(kept)
 }
 
-/// Whether a folder could be a backup: its manifest is not read.
+/// Whether a directory could be a backup. The manifest is not read.
 #[must_use]
 pub fn has_manifest(dir: &Path) -> bool {
     dir.join(FILE).is_file()
 }
 
-/// The complete backup of that id, if there is one: for a run that goes on after the controller died.
+/// Returns the complete backup with this ID, if any. A run that resumes after a controller crash uses this.
 pub fn find(dir: &Path, id: &str) -> Result<Option<Kept>, BackupError> {
     Ok(list(dir)?.complete.into_iter().find(|kept| kept.manifest.id == id))
 }
 
-/// What pruning comes to.
+/// Which backups to remove and which to keep.
 #[derive(Debug, Default)]
 pub struct Pruning {
     /// Oldest first.
     pub remove: Vec<Kept>,
-    /// With the reason.
+    /// Each with the reason for keeping it.
     pub keep: Vec<(Kept, String)>,
 }
 
-/// What was seen of one cluster's backups, from the newest on.
+/// What has been seen of one cluster's backups so far, going from newest to oldest.
 #[derive(Default)]
 struct Newer {
     count: usize,
-    /// One was restored on trial.
+    /// One of them was verified by a test restore.
     restored: bool,
     minors: BTreeSet<Minor>,
     newest: Option<OffsetDateTime>,
 }
 
-/// Decides what goes of the backups of `cluster`: all but the newest `keep`, the newest that was restored on trial, the newest of each
-/// minor for a while, and those that a run may still need (`needed`: id and why). Each cluster by itself, as etcd tells them apart: others may have the
-/// same name, and after a restore it is another one.
+/// Decides which backups of `cluster` to remove. It keeps the newest `keep`, the newest with a test restore, the newest
+/// of each minor version for a limited time, and those that a run may still need (`needed` maps an ID to the reason).
+/// Each etcd cluster ID is pruned separately, because different clusters may share a name and a restore changes the ID.
 #[must_use]
 pub fn decide_pruning(
     listing: Listing,
@@ -317,11 +321,11 @@ pub fn decide_pruning(
         if let Some(why) = needed.get(&kept.manifest.id) {
             pruning.keep.push((kept, why.clone()));
         } else if place < keep.max(1) as usize {
-            pruning.keep.push((kept, format!("one of the newest {keep} of its cluster id")));
+            pruning.keep.push((kept, format!("one of the newest {keep} with its cluster ID")));
         } else if is_newest_restored {
-            pruning.keep.push((kept, "the newest that was restored on trial".to_owned()));
+            pruning.keep.push((kept, "the newest verified by a test restore".to_owned()));
         } else if is_way_back {
-            pruning.keep.push((kept, format!("the newest of etcd {minor}, for 30 days")));
+            pruning.keep.push((kept, format!("the newest of etcd {minor}, kept for 30 days")));
         } else {
             pruning.remove.push(kept);
         }
@@ -331,7 +335,7 @@ pub fn decide_pruning(
     pruning
 }
 
-/// Removes what [`decide_pruning`] says. Returns the ids.
+/// Removes the backups that [`decide_pruning`] selects, and returns their IDs.
 pub fn prune(
     dir: &Path,
     cluster: &ClusterName,
@@ -346,7 +350,7 @@ pub fn prune(
     Ok(removed)
 }
 
-/// Reads the files of a kept backup again and compares them with its manifest.
+/// Reads the files of a stored backup and verifies them against its manifest.
 pub async fn verify_stored(kept: &Kept) -> Result<(), BackupError> {
     if let Some(v3) = &kept.manifest.v3 {
         snapshot::verify(&kept.path.join(SNAPSHOT), Some(v3.sha256)).await?;
@@ -355,8 +359,10 @@ pub async fn verify_stored(kept: &Kept) -> Result<(), BackupError> {
         let path = kept.path.join(V2_ARCHIVE);
         let (size, found) = file_digest(&path).await?;
         if (size, found) != (v2.size, v2.sha256) {
-            let reason =
-                format!("damaged: {} bytes, SHA-256 {found}; {} bytes, {} were written", size.0, v2.size.0, v2.sha256);
+            let reason = format!(
+                "damaged: {} bytes with SHA-256 {found}, but {} bytes with {} were written",
+                size.0, v2.size.0, v2.sha256
+            );
             return Err(BackupError::Damaged { path, reason });
         }
     }
@@ -377,7 +383,7 @@ pub(super) async fn file_digest(path: &Path) -> Result<(Bytes, Sha256), BackupEr
     }
 }
 
-/// Holds the file in a backup's folder against its schema.
+/// Validates the manifest in a backup directory against its schema.
 #[cfg(test)]
 #[track_caller]
 pub(super) fn as_its_schema_says(dir: &Path) -> serde_json::Value {
@@ -420,7 +426,7 @@ mod tests {
         manifest.write(&path).await.unwrap();
     }
 
-    /// Prod and staging may have one name in their specs and one folder for backups.
+    /// Production and staging may have the same name in their specs and share a backup directory.
     #[tokio::test]
     async fn two_clusters_of_one_name_do_not_take_each_others_backups() {
         let root = tempfile::tempdir().unwrap();
@@ -446,8 +452,8 @@ mod tests {
         let listing = list(root.path()).unwrap();
         let left: Vec<_> = listing.complete.iter().map(|kept| kept.manifest.id.as_str()).collect();
         assert_eq!(left, ["b", "c", "d"]);
-        assert_eq!(listing.broken.len(), 2, "what is broken is neither counted nor removed");
-        assert_eq!(prune(root.path(), &prod, 0, &none).unwrap(), ["b"], "the newest always stays");
+        assert_eq!(listing.broken.len(), 2, "broken backups are neither counted nor removed");
+        assert_eq!(prune(root.path(), &prod, 0, &none).unwrap(), ["b"], "the newest backup is always kept");
         assert_eq!(find(root.path(), "c").unwrap().unwrap().manifest.cluster.as_str(), "test");
         assert!(find(root.path(), "a").unwrap().is_none());
         assert!(root.path().join("d/manifest.json").exists() && root.path().join("e").exists());
@@ -466,13 +472,13 @@ mod tests {
         std::fs::write(&path, text.replace("\"m1\"", "\"m2\"")).unwrap();
         let listing = list(root.path()).unwrap();
         assert!(listing.complete.is_empty());
-        assert!(listing.broken[0].error.to_string().contains("it was changed since it was written"), "{listing:?}");
+        assert!(listing.broken[0].error.to_string().contains("it was changed after it was written"), "{listing:?}");
         let said = find_in(root.path(), "a").unwrap_err().advised().pack();
-        assert!(said.contains("it was changed since it was written") && said.contains("use another backup"), "{said}");
+        assert!(said.contains("it was changed after it was written") && said.contains("use another backup"), "{said}");
         assert!(find_in(root.path(), "b").unwrap().is_none());
         std::fs::write(&sum, "what?").unwrap();
-        assert!(list(root.path()).unwrap().broken[0].error.to_string().contains("holds no digest"));
-        // One of before there were digests.
+        assert!(list(root.path()).unwrap().broken[0].error.to_string().contains("contains no digest"));
+        // An older backup without a checksum file.
         std::fs::remove_file(&sum).unwrap();
         assert_eq!(list(root.path()).unwrap().complete.len(), 1);
     }
@@ -502,7 +508,7 @@ mod tests {
             put(root.path(), &Manifest { id: id.to_owned(), cluster_version: None, v3, v2, ..bare() }).await;
             as_its_schema_says(&root.path().join(id));
         }
-        // Nothing else is: each field is always there, and there is no other.
+        // The schema is strict: every field is required, and no others are allowed.
         let whole = as_its_schema_says(&root.path().join("both"));
         assert_eq!(crate::view::let_through("backup-manifest", &whole), std::collections::BTreeSet::new());
         for (field, wrong) in [("format", 2.into()), ("raft_index", "77".into()), ("verify", "none".into())] {
@@ -512,7 +518,7 @@ mod tests {
         }
     }
 
-    /// So that pruning does not keep it in place of one that is whole.
+    /// Otherwise pruning might keep it instead of an intact backup.
     #[tokio::test]
     async fn a_backup_whose_files_are_not_there_is_broken() {
         let root = tempfile::tempdir().unwrap();
@@ -521,7 +527,7 @@ mod tests {
         let broken = || list(root.path()).unwrap().broken.first().map(|broken| broken.error.to_string());
         assert!(broken().unwrap().contains("v2.tar.gz"));
         std::fs::write(root.path().join("a/v2.tar.gz"), "ab").unwrap();
-        assert!(broken().unwrap().contains("damaged: 2 bytes; 3 were written"), "{:?}", broken());
+        assert!(broken().unwrap().contains("damaged: 2 bytes, but 3 were written"), "{:?}", broken());
         std::fs::write(root.path().join("a/v2.tar.gz"), "abc").unwrap();
         assert_eq!(broken(), None);
     }
@@ -547,15 +553,15 @@ mod tests {
             kept,
             [
                 ("a", "its run has not finished"),
-                ("c", "the newest that was restored on trial"),
-                ("e", "one of the newest 1 of its cluster id")
+                ("c", "the newest verified by a test restore"),
+                ("e", "one of the newest 1 with its cluster ID")
             ]
         );
         assert_eq!(prune(root.path(), &prod, 1, &needed).unwrap(), ["b", "d"]);
         assert!(prune(root.path(), &prod, 1, &needed).unwrap().is_empty());
     }
 
-    /// A climb takes a backup before each rung: more of them than are kept.
+    /// A multi-version upgrade takes a backup before each rung, which is more than `keep`.
     #[tokio::test]
     async fn the_way_back_over_several_rungs_stays_for_a_while() {
         let root = tempfile::tempdir().unwrap();
@@ -575,7 +581,7 @@ mod tests {
         let pruning = decide_pruning(list(root.path()).unwrap(), &"prod".parse().unwrap(), 1, &BTreeMap::new());
         let removed: Vec<_> = pruning.remove.iter().map(|kept| kept.manifest.id.as_str()).collect();
         assert_eq!(removed, ["a", "b"]);
-        assert_eq!(pruning.keep[0].1, "the newest of etcd 3.4, for 30 days");
+        assert_eq!(pruning.keep[0].1, "the newest of etcd 3.4, kept for 30 days");
     }
 
     #[tokio::test]
@@ -591,8 +597,8 @@ mod tests {
         let mut said: Vec<_> = listing.broken.iter().map(|broken| broken.error.to_string()).collect();
         said.sort();
         assert!(said[0].contains("format 2"), "{said:?}");
-        assert!(said[1].contains("too many"), "{said:?}");
-        assert!(said[2].contains("its manifest is of \"a\""), "{said:?}");
+        assert!(said[1].contains("too large"), "{said:?}");
+        assert!(said[2].contains("its manifest belongs to backup \"a\""), "{said:?}");
         assert!(list(&root.path().join("nowhere")).unwrap().complete.is_empty());
     }
 }

@@ -1,18 +1,18 @@
-//! Backup: takes one backup of one cluster, proves that it is good, keeps it, and prunes older ones; opens a kept one,
-//! or a plain snapshot file, for a restore, and finds out what it holds.
+//! Takes a backup of one cluster, verifies it, stores it, and prunes older ones. For a restore, it opens a stored
+//! backup or a plain snapshot file and determines what it contains.
 //!
-//! In comes a [`Request`]: an open host and an etcd client of the member to take it from, what to take, and where the
-//! tools are. Out comes a folder `DIR/ID` on the controller with `snapshot.db` and/or `v2.tar.gz` and a
-//! `manifest.json` that says what was taken and which checks were made. The folder appears under its name only when
-//! all checks have passed: whatever fails or dies on the way leaves nothing that could be taken for a backup.
+//! The input is a [`Request`]: an open host and an etcd client for the source member, what to back up, and where the
+//! tools are. The output is a directory `DIR/ID` on the controller with `snapshot.db` and/or `v2.tar.gz`, and a
+//! `manifest.json` that records what was taken and which checks were made. The directory gets its final name only after
+//! all checks have passed, so a failure or crash leaves nothing that could be mistaken for a backup.
 //!
-//! What is compared holds for a cluster that is written to all the while: the v3 key space at one revision, and the v2
-//! key space by the rules of [`v2_compare`]. This room never stops, changes or restores the cluster itself.
+//! The comparisons are valid while the cluster accepts writes: the v3 key space is compared at one revision, and the v2
+//! key space by the rules of [`v2_compare`]. This module never stops, changes or restores the cluster itself.
 //!
-//! v2 on 3.0 to 3.2 needs the v3 snapshot as well. `etcdctl backup` leaves out `member/snap/db`, and a 3.1.17+ or 3.2
-//! that finds a `.snap` and no db panics ("recovering backend from snapshot error"; seen with 3.1.20 and 3.2.32 after
-//! 10,000 entries, with and without v3 keys). With the db of a v3 snapshot that was taken after that `.snap` was
-//! written, both start and hold all v2 and v3 keys.
+//! On 3.0 to 3.2, a v2 backup also needs the v3 snapshot. `etcdctl backup` omits `member/snap/db`, and 3.1.17+ and 3.2
+//! panic if they find a `.snap` without a db ("recovering backend from snapshot error"; observed with 3.1.20 and 3.2.32
+//! after 10,000 entries, with and without v3 keys). With the db of a v3 snapshot taken after that `.snap` was written,
+//! both start and have all v2 and v3 keys.
 
 mod archive;
 mod assemble;
@@ -69,22 +69,22 @@ use crate::host::Host;
 use crate::spec::model::Verify;
 use crate::units::{Bytes, ClusterId, ClusterName, MemberName, Revision, Version};
 
-/// One backup to take.
+/// A request to take one backup.
 pub struct Request<'a> {
     pub cluster: &'a ClusterName,
-    /// Names the folder; sorts by time.
+    /// The name of the backup's directory. IDs sort by time.
     pub id: &'a str,
-    /// Where backups are kept, on the controller.
+    /// The backup directory on the controller.
     pub dir: &'a Path,
-    /// How many complete backups of this cluster stay, this one included.
+    /// How many complete backups of this cluster to keep, including this one.
     pub keep: u32,
-    /// Backups that stay beyond that, and why: runs may still need them.
+    /// Backups that are kept beyond that because a run may still need them, with the reasons.
     pub needed: &'a BTreeMap<String, String>,
-    /// The version that the run goes on to, where it changes the cluster after this.
+    /// The run's target version, if the run changes the cluster after this backup.
     pub before: Option<&'a Version>,
     pub verify: Verify,
     pub source: Source<'a>,
-    /// The v3 key space: always for 3.x.
+    /// The v3 key space. Always set for 3.x.
     pub v3: Option<V3Part>,
     /// The v2 key space.
     pub v2: Option<V2Part<'a>>,
@@ -98,13 +98,13 @@ pub struct Source<'a> {
     pub name: &'a MemberName,
     pub host: &'a Host,
     pub client: &'a Client,
-    /// What the plan was made for; another cluster that answers at that address is refused.
+    /// The cluster that the plan was made for. A different cluster at the same address is refused.
     pub cluster_id: ClusterId,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct V3Part {
-    /// The snapshot must hold this revision.
+    /// The snapshot must include this revision.
     pub not_older_than: Option<Revision>,
     pub compare: V3Compare,
 }
@@ -112,62 +112,64 @@ pub struct V3Part {
 /// How a restored copy is compared with the live cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum V3Compare {
-    /// Live member and release both have HashKV (3.3+). Where the live cluster was compacted meanwhile: as below.
+    /// By HashKV, which both the live member and the release must support (3.3+). Falls back to a digest if the live
+    /// cluster was compacted in the meantime.
     HashKv,
-    /// By a digest over all keys at the restored revision.
+    /// By a digest of all keys at the restored revision.
     Digest,
 }
 
 #[derive(Debug, Clone, Copy)]
 pub struct V2Part<'a> {
-    /// On the host.
+    /// The path on the member's host.
     pub data_dir: &'a str,
     pub wal_dir: Option<&'a str>,
 }
 
-/// One release's binaries.
+/// The binaries of one release.
 pub struct Tools<'a> {
     pub version: &'a Version,
-    /// `etcdctl` of it on the member's host; for v2 only.
+    /// The release's `etcdctl` on the member's host. Only needed for v2.
     pub host_etcdctl: Option<&'a str>,
-    /// A folder on the controller with `etcd`, `etcdctl` and, from 3.6, `etcdutl`; for `Verify::Restore` only.
+    /// A directory on the controller with `etcd`, `etcdctl` and, since 3.6, `etcdutl`. Only needed for
+    /// `Verify::Restore`.
     pub local_release_dir: &'a Path,
     /// Where the restored copy listens.
     pub listens_on: TrialListens,
-    /// Whom a restored copy is asked as: it has the users of the cluster that it is of.
+    /// The login for the restored copy, which has the same users as the original cluster.
     pub login: Option<Login>,
 }
 
-/// Where a restored copy listens, by what its release can.
+/// Where a restored copy listens, depending on what its release supports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum TrialListens {
-    /// On a socket in a private folder.
+    /// On a socket in a private directory.
     UnixSocket,
     Loopback,
 }
 
-/// What is being done.
+/// The current phase of a backup.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Progress {
     Snapshot {
         done: Bytes,
         of: Bytes,
     },
-    /// All of it within this time.
+    /// Taking the v2 backup. `within` is the timeout for all of it.
     V2 {
         done: Bytes,
         within: Duration,
     },
-    /// The v2 part, for its trial.
+    /// Unpacking the v2 backup for its test restore.
     Unpacking,
-    /// A copy is made of the backup, and started: each within this time.
+    /// Restoring a copy from the backup. This and starting the copy each have the timeout `within`.
     Restoring {
         within: Duration,
     },
     Starting {
         within: Duration,
     },
-    /// Each answer within this time.
+    /// Comparing the copy with the live cluster. `within` is the timeout of each request.
     Comparing {
         within: Duration,
     },

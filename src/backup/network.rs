@@ -1,5 +1,5 @@
-//! The network that a restored copy sees. A v2 copy remembers its old peers and dials them for a moment as it starts,
-//! before `--force-new-cluster` has removed them: it gets a network of its own, in which nobody is.
+//! The network of a restored copy. At startup a v2 copy briefly dials its old peers, before `--force-new-cluster`
+//! removes them. So it runs in an isolated network namespace.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -9,30 +9,31 @@ use tokio::process::Command;
 use super::{TrialListens, relay};
 use crate::etcd::shown;
 
-/// For a command that only tries whether a network of its own can be had.
+/// The timeout of the command that tests whether a network namespace can be created.
 const TRY: Duration = Duration::from_secs(10);
-/// As root, and as anybody where user namespaces are allowed.
+/// The `unshare` flags to try: first as root, then as any user if user namespaces are allowed.
 const WAYS: [&[&str]; 2] = [&["-n"], &["-r", "-n"]];
-/// A network of its own has a loopback that is down; a copy that listens on TCP needs it.
+/// The loopback interface of a new namespace is down, and a copy that listens on TCP needs it.
 const LOOPBACK_UP: &str = "ip link set lo up 2>/dev/null || ifconfig lo up";
 
-/// Where a copy runs.
+/// The network that a copy runs in.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Network {
-    /// In a network of its own; a `relay` in it leads from a socket to the port of a copy that cannot listen on one.
+    /// An isolated namespace. If the copy cannot listen on a Unix socket, a `relay` in the namespace forwards one to
+    /// its port.
     Own { unshare: &'static [&'static str], relay: Option<PathBuf> },
-    /// In the network of this machine.
+    /// This machine's network.
     Shared { why: String },
 }
 
 impl Network {
-    /// What this machine can give to a copy that would dial its old peers.
+    /// Returns the best isolation that this machine offers for a copy that would dial its old peers.
     pub(super) async fn apart(listens_on: TrialListens) -> Self {
         let (script, relay) = match listens_on {
             TrialListens::UnixSocket => (":", None),
             TrialListens::Loopback => match std::env::current_exe() {
                 Ok(program) if program.is_file() => (LOOPBACK_UP, Some(program)),
-                _ => return Self::Shared { why: "the program that runs is not on disk any more".to_owned() },
+                _ => return Self::Shared { why: "the running quorate binary is no longer on disk".to_owned() },
             },
         };
         let mut why = String::new();
@@ -45,18 +46,18 @@ impl Network {
         Self::Shared { why }
     }
 
-    /// How the check of a restored copy says it.
+    /// Describes the network for the check result of a restored copy.
     pub(super) fn describe(&self) -> String {
         match self {
-            Self::Own { .. } => "in a network of its own".to_owned(),
+            Self::Own { .. } => "in an isolated network".to_owned(),
             Self::Shared { why } => format!(
-                "in the network of this machine, since it can have none of its own ({why}): members that listen on \
-                 this machine's loopback may have been dialed for a moment as it started, and refused it"
+                "in this machine's network, because it cannot be isolated ({why}): at startup it may have briefly \
+                 dialed members on this machine's loopback, which refused it"
             ),
         }
     }
 
-    /// What stands before the command of the keeper.
+    /// Returns the arguments that precede the wrapper script's command.
     pub(super) fn prefix(&self) -> Vec<&'static str> {
         match self {
             Self::Own { unshare, .. } => std::iter::once("unshare").chain(unshare.iter().copied()).collect(),
@@ -64,7 +65,7 @@ impl Network {
         }
     }
 
-    /// The first lines of the keeper: `$beside` is what ends with etcd.
+    /// Returns the first lines of the wrapper script. `$beside` is the process that is stopped together with etcd.
     pub(super) fn preparation(&self) -> String {
         match self {
             Self::Own { relay: Some(_), .. } => {
@@ -92,7 +93,7 @@ async fn try_it(way: &[&str], script: &str) -> Result<(), String> {
             let said = shown(&output.stderr[..output.stderr.len().min(200)]);
             Err(if said.trim().is_empty() { format!("unshare: {}", output.status) } else { said.trim().to_owned() })
         }
-        Ok(Err(error)) => Err(format!("unshare does not run: {error}")),
-        Err(_) => Err(format!("unshare: no end within {TRY:?}")),
+        Ok(Err(error)) => Err(format!("cannot run unshare: {error}")),
+        Err(_) => Err(format!("unshare did not finish within {TRY:?}")),
     }
 }

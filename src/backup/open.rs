@@ -1,4 +1,4 @@
-//! Opens a backup for a restore: a kept one, by its id or its folder, or a plain snapshot file.
+//! Opens a backup for a restore: a stored backup, by its ID or directory, or a plain snapshot file.
 
 use std::path::{Path, PathBuf};
 
@@ -6,7 +6,7 @@ use super::manifest::{self, Kept, Manifest, SNAPSHOT, V2_ARCHIVE};
 use super::{BackupError, snapshot_file, verify_stored};
 use crate::units::{Bytes, Sha256};
 
-/// A backup whose files are what its manifest says.
+/// A backup whose files match its manifest.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Opened {
     pub kept: Kept,
@@ -14,7 +14,7 @@ pub struct Opened {
     pub v2_archive: Option<BackupFile>,
 }
 
-/// A file of it, with the digest of all its bytes.
+/// One file of a backup, with the digest of its entire content.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BackupFile {
     pub path: PathBuf,
@@ -29,7 +29,7 @@ impl Opened {
     }
 }
 
-/// `which` is an id in `dir`, or the path of a backup's folder or of a snapshot file.
+/// Opens a backup. `which` is an ID in `dir`, or the path of a backup directory or snapshot file.
 pub async fn open(dir: &Path, which: &str) -> Result<Opened, BackupError> {
     let path = Path::new(which);
     if which.contains('/') || (path.exists() && !dir.join(which).is_dir()) {
@@ -38,7 +38,7 @@ pub async fn open(dir: &Path, which: &str) -> Result<Opened, BackupError> {
     open_kept(locate(dir, which)?).await
 }
 
-/// Opens a backup's folder or a snapshot file.
+/// Opens a backup directory or a snapshot file.
 pub(crate) async fn open_path(path: &Path) -> Result<Opened, BackupError> {
     let path = std::path::absolute(path).map_err(|error| BackupError::file(path, &error))?;
     let metadata =
@@ -66,7 +66,7 @@ async fn open_kept(kept: Kept) -> Result<Opened, BackupError> {
     let snapshot = file(SNAPSHOT, kept.manifest.v3.is_some()).await?;
     let v2_archive = file(V2_ARCHIVE, kept.manifest.v2.is_some()).await?;
     if snapshot.is_none() && v2_archive.is_none() {
-        let reason = "its manifest names nothing to restore".to_owned();
+        let reason = "its manifest lists nothing to restore".to_owned();
         return Err(BackupError::Damaged { path: kept.path, reason });
     }
     Ok(Opened { kept, snapshot, v2_archive })

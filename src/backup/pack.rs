@@ -1,4 +1,4 @@
-//! A data directory packed for its way to a host.
+//! Packs a data directory for transfer to a host.
 
 use std::io::Write as _;
 use std::os::unix::fs::OpenOptionsExt as _;
@@ -18,11 +18,11 @@ pub struct Packed {
     pub path: PathBuf,
     pub size: Bytes,
     pub sha256: Sha256,
-    /// What it takes when it is unpacked.
+    /// The size when unpacked.
     pub unpacked: Bytes,
 }
 
-/// Packs `member/` of a data directory that nobody uses, into a new file.
+/// Packs `member/` of a data directory that is not in use into a new file.
 pub(super) async fn pack(data_dir: &Path, to: &Path) -> Result<Packed, BackupError> {
     let (from, path) = (data_dir.to_owned(), to.to_owned());
     let work =
@@ -31,7 +31,7 @@ pub(super) async fn pack(data_dir: &Path, to: &Path) -> Result<Packed, BackupErr
         work.await.map_err(|error| BackupError::File { path: to.to_owned(), reason: error.to_string() })??;
     let (size, sha256) = file_digest(to).await?;
     if size > archive::PACKED_LIMIT {
-        return Err(BackupError::File { path: to.to_owned(), reason: format!("{size} are more than can be sent") });
+        return Err(BackupError::File { path: to.to_owned(), reason: format!("{size} is too large to send") });
     }
     Ok(Packed { path: to.to_owned(), size, sha256, unpacked })
 }

@@ -1,5 +1,5 @@
-//! Packed data directories on the controller, kept until they are in place on their hosts: a run that goes on after a
-//! crash sends these, not others. They are one set: members of two assemblies do not know each other.
+//! Packed data directories on the controller, kept until they are in place on their hosts. A run that resumes after a
+//! crash must send these same ones, because members from different assemblies do not know each other.
 
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
@@ -9,11 +9,11 @@ use super::{BackupError, folder};
 use crate::atomic_file::{self, Kind};
 
 const FILE: &str = "set.json";
-/// Most bytes of a list that are read.
+/// The maximum size of the set's index file.
 const LARGEST: u64 = 1024 * 1024;
 
-/// A new, empty folder for the set of a run; sets of earlier runs go, whole or not: they are of the same cluster, and
-/// nobody will ask for them again.
+/// Creates an empty directory for a run's set. Sets of earlier runs are removed, complete or not: they belong to the
+/// same cluster and will not be needed again.
 pub fn begin(dir: &Path, run: &str) -> Result<PathBuf, BackupError> {
     let place = of_run(dir, run)?;
     forget(dir)?;
@@ -22,7 +22,7 @@ pub fn begin(dir: &Path, run: &str) -> Result<PathBuf, BackupError> {
     Ok(place)
 }
 
-/// Written last: where it is, the set is whole.
+/// Writes the set's index file. It is written last, so its presence means that the set is complete.
 pub async fn save(dir: &Path, run: &str, set: &[Assembled]) -> Result<(), BackupError> {
     let place = of_run(dir, run)?;
     let path = place.join(FILE);
@@ -31,7 +31,7 @@ pub async fn save(dir: &Path, run: &str, set: &[Assembled]) -> Result<(), Backup
     atomic_file::write(&path, &text, Kind::Private).map_err(wrong)
 }
 
-/// The whole set of a run, if it is there.
+/// Returns the complete set of a run, if it exists.
 pub fn load(dir: &Path, run: &str) -> Result<Option<Vec<Assembled>>, BackupError> {
     let path = of_run(dir, run)?.join(FILE);
     let wrong = |reason: String| BackupError::File { path: path.clone(), reason };
@@ -40,13 +40,15 @@ pub fn load(dir: &Path, run: &str) -> Result<Option<Vec<Assembled>>, BackupError
         facts => facts.map_err(|error| wrong(error.to_string()))?.len(),
     };
     if size > LARGEST {
-        return Err(wrong(format!("{size} bytes are too many")));
+        return Err(wrong(format!("{size} bytes is too large")));
     }
     let text = std::fs::read(&path).map_err(|error| wrong(error.to_string()))?;
-    serde_json::from_slice(&text).map(Some).map_err(|error| wrong(format!("not a list of what was packed: {error}")))
+    serde_json::from_slice(&text)
+        .map(Some)
+        .map_err(|error| wrong(format!("not a list of packed data directories: {error}")))
 }
 
-/// Once all is in place on the hosts: `dir` is one cluster's.
+/// Removes one cluster's sets, once all data is in place on the hosts.
 pub fn forget(dir: &Path) -> Result<(), BackupError> {
     match std::fs::remove_dir_all(dir) {
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => Err(BackupError::file(dir, &error)),
@@ -54,7 +56,7 @@ pub fn forget(dir: &Path) -> Result<(), BackupError> {
     }
 }
 
-/// A note on a host names the run: nothing of it may lead out of the folder.
+/// Returns the directory of a run's set. The run ID comes from a marker file on a host, so it must not escape `dir`.
 fn of_run(dir: &Path, run: &str) -> Result<PathBuf, BackupError> {
     folder::check_id(run)?;
     Ok(dir.join(run))

@@ -1,5 +1,5 @@
-//! The relay: this very program, started again inside the network of a restored copy, leads from a socket in the
-//! copy's private folder to the port that the copy listens on. For releases that cannot listen on a socket.
+//! The relay for releases that cannot listen on a Unix socket. It is this program, started again inside the network
+//! namespace of a restored copy, and forwards a socket in the copy's private directory to the copy's port.
 
 use std::io::{Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpStream};
@@ -8,26 +8,27 @@ use std::process::ExitCode;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-/// Set for a relay alone: the address to lead to. The socket is made in the working folder.
+/// The environment variable with the address to forward to. It is only set for a relay. The socket is created in the
+/// working directory.
 pub(super) const ADDRESS: &str = "QUORATE_TRIAL_RELAY";
 pub(super) const SOCKET: &str = "relay";
-/// More connections at one time are turned away: the copy has one reader.
+/// Further concurrent connections are refused, because the copy has only one reader.
 const CONNECTIONS: usize = 64;
 
-/// What the program is given besides: nothing.
+/// The relay takes no arguments.
 #[cfg(not(test))]
 pub(super) const ARGUMENTS: &str = "";
-/// In the unit tests the program is the tests' own; it is told to run the test that is a relay.
+/// In unit tests the program is the test binary, so the arguments select the test that acts as the relay.
 #[cfg(test)]
 pub(super) const ARGUMENTS: &str = "--exact backup::relay::tests::is_the_relay_of_other_tests --nocapture";
 
-/// The first thing that the program does: where it was started as a relay, it is one until it is killed.
+/// Runs as a relay until killed, if the program was started as one. The program calls this first.
 pub fn relay_if_asked() -> Option<ExitCode> {
     let address = std::env::var_os(ADDRESS)?;
     let Some(address) = address.to_str().and_then(|text| text.parse().ok()) else {
         return Some(ExitCode::FAILURE);
     };
-    // Its messages go to the copy's log, which is shown when the copy does not come up.
+    // Its output goes to the copy's log, which is shown if the copy does not start.
     match UnixListener::bind(SOCKET) {
         Ok(listener) => serve(&listener, address),
         Err(_) => return Some(ExitCode::FAILURE),
@@ -44,7 +45,7 @@ fn serve(listener: &UnixListener, address: SocketAddr) {
         }
         let open = open.clone();
         std::thread::spawn(move || {
-            // A copy that does not listen yet: the caller sees a closed connection, and tries again.
+            // If the copy is not listening yet, the caller sees a closed connection and retries.
             if let Ok(to) = TcpStream::connect(address) {
                 lead(from, to);
             }
@@ -67,7 +68,7 @@ fn lead(from: UnixStream, to: TcpStream) {
 }
 
 fn copy(mut from: impl Read, mut to: impl Write) {
-    // A broken connection is what both ends see by themselves.
+    // Both ends notice a broken connection themselves.
     let _ = std::io::copy(&mut from, &mut to);
 }
 

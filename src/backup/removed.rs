@@ -1,8 +1,8 @@
-//! What a saved v3 database says of members: which of those that the cluster has it takes for removed ones.
+//! Finds the current cluster members that a saved v3 database records as removed.
 //!
-//! etcd keeps removed members in a bucket of their own, the id in hexadecimal and the word "removed", which lie one after
-//! the other in the file (etcd `server/mvcc/buckets`, bbolt's leaf pages). A member of the cluster never stands there, for an
-//! id is not used again: so it is enough to look for the two together, wherever in the file.
+//! etcd keeps removed members in a dedicated bucket, as the hexadecimal ID followed by the word "removed", and the two
+//! are adjacent in the file (etcd `server/mvcc/buckets`, bbolt's leaf pages). IDs are never reused, so a current member
+//! should never appear there. It is therefore enough to search the whole file for the two together.
 
 use std::collections::BTreeSet;
 use std::io::Read;
@@ -13,11 +13,11 @@ use super::manifest::SNAPSHOT;
 use crate::units::MemberId;
 
 const WORD: &[u8] = b"removed";
-/// Digits of an id, at most.
+/// The maximum number of digits in an ID.
 const MOST_DIGITS: usize = 16;
 const CHUNK: usize = 1 << 20;
 
-/// Those of `members` that the snapshot of a backup in `dir` takes for removed ones.
+/// Returns those of `members` that the snapshot of the backup in `dir` records as removed.
 pub async fn removed_members(dir: &Path, members: &[MemberId]) -> Result<Vec<MemberId>, BackupError> {
     let (path, members) = (dir.join(SNAPSHOT), members.to_vec());
     let searched = path.clone();
@@ -52,7 +52,7 @@ fn search(mut file: impl Read, members: &[MemberId], chunk: usize) -> std::io::R
 mod tests {
     use super::*;
 
-    /// A file that gives a few bytes at a time.
+    /// A reader that returns a few bytes at a time.
     struct Slow<'a>(&'a [u8], usize);
 
     impl Read for Slow<'_> {

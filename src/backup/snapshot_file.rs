@@ -12,13 +12,14 @@ use crate::etcd::snapshot::{self, SnapshotFileError};
 use crate::spec::model::Verify;
 use crate::units::{ClusterId, MemberId, RaftIndex, Version};
 
-/// Stands for the names of the cluster and the member, which a snapshot does not record.
+/// The placeholder for the names of the cluster and the member, which a snapshot does not record.
 const UNKNOWN: &str = "unknown";
 
 /// Checks the file and describes it in a manifest that exists only in memory.
 ///
-/// The id comes from the content, so an interrupted restore accepts the same snapshot at any path, and no other snapshot
-/// at the same path. What a snapshot does not record is zero or [`UNKNOWN`]. The file is never written to.
+/// The ID is derived from the content, so an interrupted restore accepts the same snapshot at any path, and no other
+/// snapshot at the same path. Values that a snapshot does not record are zero or [`UNKNOWN`]. The file is never
+/// modified.
 pub(super) async fn open(path: &Path) -> Result<Opened, BackupError> {
     let facts = snapshot::verify(path, None).await.map_err(|error| explain(path, error))?;
     let contents = SnapshotDb::read(path, |db| Ok((db.revisions()?.current, db.minor()?))).await;
@@ -30,7 +31,7 @@ pub(super) async fn open(path: &Path) -> Result<Opened, BackupError> {
     let manifest = Manifest {
         format: Manifest::FORMAT,
         id: format!("snapshot-{}", hex::encode(&facts.sha256.0[..8])),
-        // A constant that is a valid name.
+        // The constant is a valid name.
         cluster: UNKNOWN.parse().expect("a cluster name"),
         cluster_id: ClusterId(0),
         member: UNKNOWN.parse().expect("a member name"),
@@ -55,7 +56,7 @@ pub(super) async fn open(path: &Path) -> Result<Opened, BackupError> {
     })
 }
 
-/// Words the error for a file that may never have been a snapshot.
+/// Rewords the error for a file that may never have been a snapshot.
 fn explain(path: &Path, error: SnapshotFileError) -> BackupError {
     let reason = match error {
         SnapshotFileError::Unreadable { reason, .. } => format!("it cannot be read: {reason}"),
@@ -67,7 +68,7 @@ fn explain(path: &Path, error: SnapshotFileError) -> BackupError {
             format!("no snapshot has {size} bytes, so it is truncated, compressed, or another kind of file")
         }
         SnapshotFileError::Damaged { .. } => "its content does not match the checksum at its end".to_owned(),
-        SnapshotFileError::NotADatabase { .. } => "it does not hold a bbolt database".to_owned(),
+        SnapshotFileError::NotADatabase { .. } => "it does not contain a bbolt database".to_owned(),
         SnapshotFileError::AnotherSnapshot { .. } => return error.into(),
     };
     BackupError::not_a_snapshot(path, &reason)
@@ -90,7 +91,7 @@ mod tests {
             (vec![1; 4096], "a copy of member/snap/db"),
             (vec![1; 5000], "compressed"),
             (vec![1; 4096 + 32], "does not match the checksum"),
-            (sealed(vec![1; 4096]), "does not hold a bbolt database"),
+            (sealed(vec![1; 4096]), "does not contain a bbolt database"),
             (sealed(only_magic), "format version 2"),
         ] {
             std::fs::write(&path, content).unwrap();

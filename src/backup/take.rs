@@ -1,4 +1,4 @@
-//! One backup from beginning to end.
+//! Takes one backup from start to finish.
 
 use std::path::{Path, PathBuf};
 use std::time::Instant;
@@ -15,13 +15,13 @@ use crate::etcd::VersionAnswer;
 use crate::spec::model::Verify;
 use crate::units::{MemberId, RaftIndex};
 
-/// How often a backup is begun again because the cluster moved on in a way that leaves nothing to compare.
+/// How many times a backup is attempted if the cluster changes in a way that makes the comparison impossible.
 const ATTEMPTS: u32 = 3;
 
-/// Work that a busy cluster can make void without anything being wrong.
+/// The result of work that a busy cluster can invalidate without anything being wrong.
 pub(super) enum Outcome<T> {
     Done(T),
-    /// What the cluster did meanwhile.
+    /// The work must be repeated. The text says what the cluster did in the meantime.
     Again(&'static str),
 }
 
@@ -30,32 +30,32 @@ pub(super) enum Outcome<T> {
 pub struct Taken {
     pub path: PathBuf,
     pub manifest: Manifest,
-    /// Ids of older backups that were removed.
+    /// The IDs of the older backups that were removed.
     pub pruned: Vec<String>,
-    /// Why older ones could not be removed. The new one is good all the same.
+    /// Why older backups could not be removed. The new one is still valid.
     pub prune_problem: Option<BackupError>,
 }
 
-/// Who answers, and how far it is.
+/// The source member's identity and raft index.
 struct Identity {
     version: VersionAnswer,
     member_id: MemberId,
     raft_index: RaftIndex,
 }
 
-/// What a backup holds, with the checks it has passed.
+/// A backup's contents, with the checks that it has passed.
 struct Parts {
     v3: Option<V3Content>,
     v2: Option<V2Content>,
     checks: Vec<Check>,
 }
 
-/// Takes one backup. On an error there is none, and nothing of it is left.
+/// Takes one backup. On error, nothing is left behind.
 pub async fn take(request: &Request<'_>) -> Result<Taken, BackupError> {
     take_with_follower(request, None).await
 }
 
-/// As [`take`], but the test restore is compared with `follower`, which spares the source the reads.
+/// Like [`take`], but compares the test restore with `follower`, which spares the source the reads.
 pub(crate) async fn take_with_follower(
     request: &Request<'_>,
     follower: Option<LiveMember<'_>>,
@@ -97,7 +97,8 @@ pub(crate) async fn take_with_follower(
 }
 
 pub(super) fn rfc3339(now: OffsetDateTime) -> String {
-    // Whole seconds, so that the texts sort as the times do. Fails only for years that RFC 3339 cannot say.
+    // Use whole seconds, so that the strings sort chronologically. This only fails for years that RFC 3339 cannot
+    // represent.
     let now = now.to_offset(UtcOffset::UTC).replace_nanosecond(0).unwrap_or(now);
     now.format(&Rfc3339).unwrap_or_default()
 }
@@ -147,8 +148,8 @@ async fn collect(
     Err(BackupError::TooBusy { attempts: ATTEMPTS, meanwhile })
 }
 
-/// The snapshot first: the db in it must not be older than the raft snapshot in the v2 backup, nor newer than its end
-/// (etcd skips v3 entries up to the index that the db says it has).
+/// Makes one attempt, taking the v3 snapshot first. Its db must be neither older than the raft snapshot in the v2
+/// backup nor newer than that backup's end, because etcd skips v3 entries up to the index recorded in the db.
 async fn attempt(
     request: &Request<'_>,
     follower: Option<LiveMember<'_>>,
@@ -205,7 +206,7 @@ async fn pull(
     parts.checks.push(Check {
         what: "v2 backup, archive".to_owned(),
         result: format!(
-            "whole, SHA-256 {}, {logs} log {}, {newest}",
+            "complete, SHA-256 {}, {logs} WAL {}, {newest}",
             content.sha256.short(),
             if logs == 1 { "file" } else { "files" }
         ),

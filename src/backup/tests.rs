@@ -17,7 +17,7 @@ use crate::etcd::snapshot::SnapshotFileError;
 use crate::etcd::testing::{RealMember, release};
 use crate::spec::model::{Become, Connection};
 
-/// A member, and everything a request needs besides.
+/// An empty set of backups that runs still need.
 static NONE: std::collections::BTreeMap<String, String> = std::collections::BTreeMap::new();
 
 struct Scene {
@@ -108,7 +108,7 @@ impl Scene {
     }
 }
 
-/// Writes unique keys until it is told to stop; returns how many were acknowledged.
+/// Writes unique keys until it is stopped, and returns how many were acknowledged.
 struct Writer {
     stop: Arc<AtomicBool>,
     task: JoinHandle<u64>,
@@ -128,7 +128,7 @@ impl Writer {
             let mut count = 0;
             while !stopped.load(Ordering::Relaxed) {
                 write(&client, api, "busy", count).await;
-                // One key that changes all the time, besides the unique ones.
+                // In addition to the unique keys, one key changes all the time.
                 write(&client, api, "same", 0).await;
                 count += 1;
             }
@@ -182,7 +182,7 @@ async fn backs_up_v3(live: &str, tools: &str, compare: V3Compare, expected: &str
     assert_eq!(std::fs::metadata(&taken.path).unwrap().permissions().mode() & 0o777, 0o700);
     let checks: Vec<_> = taken.manifest.checks.iter().map(ToString::to_string).collect();
     assert!(
-        checks.iter().any(|check| check.contains(expected) && check.contains("as on the live cluster")),
+        checks.iter().any(|check| check.contains(expected) && check.contains("matches the live cluster")),
         "{checks:?}"
     );
     println!("{checks:#?} in {} ms", taken.manifest.duration_ms);
@@ -222,7 +222,8 @@ async fn where_one_side_has_no_hash_kv_all_keys_are_read() {
     backs_up_v3("3.2.32", "3.2.32", V3Compare::HashKv, "all keys at revision").await;
 }
 
-/// A quiet cluster that was compacted to its newest revision: up to 3.4 that has no hash, and its keys can be read.
+/// An idle cluster that was compacted to its newest revision. Up to 3.4 that revision has no hash, but its keys can be
+/// read.
 async fn backs_up_what_was_compacted_to_its_end(live: &str) {
     let live = release(live);
     let scene = Scene::new(&live, &live, &[]).await;
@@ -298,7 +299,7 @@ async fn v2_of_2_2_restored_under_2_3() {
     backs_up_v2("2.2.5", "2.3.8", true).await;
 }
 
-/// Both key spaces of a member with a raft snapshot: without the db, what is restored would panic at its start.
+/// Backs up both key spaces of a member with a raft snapshot. Without the db, the restored copy would panic at startup.
 async fn backs_up_both(live: &str, tools: &str, v3_keys: u64, busy: Api) {
     let (live, tools) = (release(live), release(tools));
     let mut options = vec!["--snapshot-count", "3000"];
@@ -333,7 +334,7 @@ async fn both_of_3_1_with_v3_keys() {
     backs_up_both("3.1.20", "3.2.32", 50, Api::V3).await;
 }
 
-/// From 3.3 on etcdctl puts a database into a v2 backup.
+/// Since 3.3, etcdctl puts a database into a v2 backup.
 #[tokio::test]
 #[ignore = "needs etcd"]
 async fn both_of_3_2_with_the_tools_of_3_3() {

@@ -1,7 +1,7 @@
-//! The trial restore: a backup restored in a scratch folder on the controller and started there with the release's
-//! own binaries, for nobody but us: on a unix socket in a private folder where the release can, with an environment
-//! of its own, and with no way out. A restored v2 member remembers its old peers and dials them as it starts: it runs in
-//! a network of its own where this machine can give it one.
+//! The test restore: restores a backup in a scratch directory on the controller, and starts it with the release's own
+//! binaries. The copy is private: it listens on a Unix socket in a private directory if the release supports that, has
+//! a clean environment, and cannot connect out. A restored v2 member dials its old peers at startup, so it runs in an
+//! isolated network namespace if this machine allows one.
 
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::os::unix::fs::PermissionsExt;
@@ -19,22 +19,22 @@ use crate::etcd::{Client, Dialer, Endpoint, EtcdError, Login, shown};
 use crate::host::ByteStream;
 use crate::units::{Bytes, Version};
 
-/// For a tool that only prints something.
+/// The timeout for a tool that only prints something.
 pub(super) const ASK: Duration = Duration::from_secs(20);
-/// For a restore, a start or an answer, whatever the size; and more for each of these bytes.
+/// The base timeout for a restore, a start or a request. One second is added for every `BYTES_PER_SECOND` bytes.
 const BASE: Duration = Duration::from_secs(60);
 const BYTES_A_SECOND: u64 = 4 * 1024 * 1024;
-/// How often a start is tried on other ports when somebody else took one.
+/// How many times a start is attempted, on new ports, if another process takes one.
 const PORT_ATTEMPTS: u32 = 3;
-/// Most of a log that is shown.
+/// The maximum part of a log that is shown.
 const LOG_TAIL: u64 = 4096;
 const LOG_LINES: usize = 12;
 
-/// Where tools of this machine are looked for; those that set up a network are kept apart on some.
+/// The search path for this machine's tools. Some systems keep the network tools in sbin.
 pub(super) const PATH: &str = "/usr/local/bin:/usr/bin:/bin:/usr/local/sbin:/usr/sbin:/sbin";
 
-/// Starts what is given to it and ends it when its own standard input closes: also when we are killed. A line on it asks
-/// it to end by itself first.
+/// The wrapper script. It runs its arguments, and kills that process when its own stdin closes, which also happens if
+/// quorate is killed. A line on stdin asks the process to stop gracefully first.
 pub(super) const KEEPER: &str = r#"
 "$@" 3<&- &
 etcd=$!
@@ -46,10 +46,10 @@ status=$?
 kill -9 "$watch" $beside 2>/dev/null
 exit "$status"
 "#;
-/// What comes before, and before what the network needs.
+/// The start of the wrapper script, before the network setup.
 pub(super) const KEEPER_HEAD: &str = "relay=$1; shift\nexec 3<&0 </dev/null\n";
 
-/// A release's binaries on this machine, proven to run.
+/// A release's binaries on this machine, verified to run.
 pub(super) struct Release {
     pub version: Version,
     pub dir: PathBuf,
@@ -57,7 +57,7 @@ pub(super) struct Release {
     pub login: Option<Login>,
 }
 
-/// What bounds work on so many bytes.
+/// Returns the timeout for work on this many bytes.
 pub(super) fn deadline_for(size: Bytes) -> Duration {
     BASE + Duration::from_secs(size.0 / BYTES_A_SECOND)
 }
@@ -76,14 +76,14 @@ impl Release {
         Ok(release)
     }
 
-    /// Makes a data directory out of a snapshot.
+    /// Restores a snapshot into a data directory.
     pub(super) async fn restore_snapshot(
         &self,
         snapshot: &Path,
         data_dir: &Path,
         size: Bytes,
     ) -> Result<(), BackupError> {
-        // From 3.6 on only etcdutl can; before 3.5 there is none.
+        // Since 3.6 only etcdutl can restore, and before 3.5 it does not exist.
         let etcdutl = self.dir.join("etcdutl");
         let tool = if etcdutl.is_file() { etcdutl } else { self.dir.join("etcdctl") };
         let (snapshot, data_dir) = (path_text(snapshot)?, path_text(data_dir)?);
@@ -112,10 +112,11 @@ const PEER_URL: &str = "http://localhost:2380";
 const INITIAL_CLUSTER: &str = "trial=http://localhost:2380";
 
 pub(super) fn path_text(path: &Path) -> Result<&str, BackupError> {
-    path.to_str().ok_or_else(|| BackupError::File { path: path.to_owned(), reason: "not a name in UTF-8".to_owned() })
+    path.to_str()
+        .ok_or_else(|| BackupError::File { path: path.to_owned(), reason: "the path is not valid UTF-8".to_owned() })
 }
 
-/// Nothing of our own environment: an `ETCD_…` in it would change what is started.
+/// Returns a command with a clean environment, because an inherited `ETCD_…` variable would change what is started.
 pub(super) fn bare(program: &Path) -> Command {
     let mut command = Command::new(program);
     command.env_clear().env("ETCDCTL_API", "3").env("PATH", PATH);
@@ -123,20 +124,22 @@ pub(super) fn bare(program: &Path) -> Command {
     if !cfg!(target_arch = "x86_64") {
         command.env("ETCD_UNSUPPORTED_ARCH", crate::artifact::Platform::of_controller().arch);
     }
-    // A Ctrl-C is for quorate, which ends it in its own time: a trial that fell with it would be told as a bad backup.
+    // Use a separate process group, so that Ctrl-C reaches only quorate, which then stops the process itself. Otherwise
+    // an interrupted test restore would be reported as a bad backup.
     command.kill_on_drop(true).process_group(0);
     command
 }
 
-/// Go's HTTP client, which etcd dials its peers with, goes through this proxy, where nobody is. Loopback it dials itself.
+/// Blocks outgoing connections by pointing Go's HTTP client, which etcd dials its peers with, at a dead proxy. Go still
+/// dials loopback addresses directly.
 pub(super) fn lead_nowhere(command: &mut Command) {
     for name in ["HTTP_PROXY", "HTTPS_PROXY", "http_proxy", "https_proxy"] {
         command.env(name, "http://127.0.0.1:1");
     }
 }
 
-/// From 3.4 on etcd serves the v2 API only when it is told to. Those before that do not know the option take no harm from a
-/// variable.
+/// Enables the v2 API, which is off by default since 3.4. A variable is harmless to older versions that lack the
+/// option.
 pub(super) fn serve_v2(command: &mut Command) {
     command.env("ETCD_ENABLE_V2", "true");
 }
@@ -145,7 +148,7 @@ pub(super) async fn run(program: &Path, args: &[&str], deadline: Duration) -> Re
     run_command(program, bare(program), args, deadline).await
 }
 
-/// With the v2 commands of etcdctl.
+/// Like [`run`], with the v2 commands of etcdctl.
 pub(super) async fn run_v2(program: &Path, args: &[&str], deadline: Duration) -> Result<String, BackupError> {
     let mut command = bare(program);
     command.env("ETCDCTL_API", "2");
@@ -165,7 +168,7 @@ async fn run_command(
     let output = match tokio::time::timeout(deadline, command.output()).await {
         Ok(output) => output.map_err(|error| cannot(error.to_string()))?,
         Err(_) => {
-            let (status, said) = (format!("not done within {deadline:?}"), "nothing".to_owned());
+            let (status, said) = (format!("timed out after {deadline:?}"), "nothing".to_owned());
             return Err(BackupError::Tool { command: line, status, said });
         }
     };
@@ -177,10 +180,10 @@ async fn run_command(
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
-/// How a trial is started.
+/// How a test restore is started.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Start<'a> {
-    /// From a restored snapshot: it has no peers.
+    /// From a restored snapshot, which has no peers.
     Plain,
     /// From a v2 backup.
     ForceNewCluster { network: &'a Network },
@@ -197,7 +200,7 @@ impl<'a> Start<'a> {
     }
 }
 
-/// A restored copy that runs. Ended, and its folder of sockets removed, when it is stopped or dropped.
+/// A running restored copy. Stopping or dropping it ends the process and removes its socket directory.
 pub(super) struct Trial {
     pub client: Client,
     process: Child,
@@ -206,7 +209,7 @@ pub(super) struct Trial {
 }
 
 impl Trial {
-    /// Starts it and waits until it answers a read through its raft log.
+    /// Starts the copy and waits until it serves a quorum read.
     pub(super) async fn start(
         release: &Release,
         data_dir: &Path,
@@ -229,7 +232,7 @@ impl Trial {
 
     fn launch(release: &Release, data_dir: &Path, size: Bytes, start: Start<'_>) -> Result<Self, BackupError> {
         let network = start.network();
-        // Not below the folder of backups: the path of a socket is short.
+        // Do not use the backup directory, because the length of a socket path is limited.
         let place = tempfile::Builder::new()
             .prefix("quorate-trial-")
             .permissions(std::fs::Permissions::from_mode(0o700))
@@ -261,7 +264,7 @@ impl Trial {
             command.env(relay::ADDRESS, OWN_CLIENT);
         }
         lead_nowhere(&mut command);
-        // Nobody asks it through that; 3.4.45 panics where its own gateway cannot reach it on a socket.
+        // The gateway is not needed, and 3.4.45 panics if its gateway cannot reach it on a socket.
         command.env("ETCD_ENABLE_GRPC_GATEWAY", "false");
         command
             .current_dir(place.path())
@@ -289,7 +292,7 @@ impl Trial {
         loop {
             tick.tick().await;
             if let Ok(Some(status)) = self.process.try_wait() {
-                return Err(self.start_error(release, format!("it ended ({status})")));
+                return Err(self.start_error(release, format!("it exited ({status})")));
             }
             let remaining = end.saturating_duration_since(Instant::now());
             let answer = tokio::time::timeout(remaining, async {
@@ -314,20 +317,20 @@ impl Trial {
         BackupError::TrialStart { version: release.version.clone(), reason, log: tail(&self.log) }
     }
 
-    /// Ends it and waits until it is gone.
+    /// Stops the copy and waits until it has exited.
     pub(super) async fn stop(mut self) {
         self.client.close().await;
         drop(self.process.stdin.take());
-        // The keeper ends it at once; should the keeper hang, it goes with `kill_on_drop`.
+        // The wrapper script kills it at once. If the wrapper hangs, `kill_on_drop` kills that.
         let _ = tokio::time::timeout(ASK, self.process.wait()).await;
     }
 }
 
-/// Where a copy listens in a network of its own: all ports are free there.
+/// The addresses of a copy in an isolated network, where all ports are free.
 const OWN_CLIENT: &str = "127.0.0.1:2379";
 const OWN_PEER: &str = "127.0.0.1:2380";
 
-/// Where a trial listens.
+/// The addresses that a test restore listens on.
 struct Addresses {
     client: String,
     peer: String,
@@ -337,7 +340,7 @@ struct Addresses {
 impl Addresses {
     fn pick(release: &Release, place: &Path, network: &Network) -> std::io::Result<Self> {
         if release.listens_on == TrialListens::UnixSocket {
-            // etcd makes the sockets in its working folder, named by host and port.
+            // etcd creates the sockets in its working directory, named by host and port.
             let dialer = dialer_to_socket(place.join("client:1"));
             return Ok(Self { client: "unix://client:1".to_owned(), peer: "unix://peer:1".to_owned(), dialer });
         }
@@ -345,7 +348,7 @@ impl Addresses {
             let dialer = dialer_to_socket(place.join(relay::SOCKET));
             return Ok(Self { client: format!("http://{OWN_CLIENT}"), peer: format!("http://{OWN_PEER}"), dialer });
         }
-        // Both held at once, so that they differ.
+        // Bind both ports at once, so that they differ.
         let (client, peer) =
             (TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?, TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?);
         let (client, peer) = (client.local_addr()?, peer.local_addr()?);
@@ -370,7 +373,7 @@ fn dialer_to_socket(path: PathBuf) -> Dialer {
     })
 }
 
-/// The end of a log, fit to be shown.
+/// Returns the end of a log, escaped for display.
 pub(super) fn tail(log: &Path) -> String {
     use std::io::{Read, Seek, SeekFrom};
     let mut bytes = Vec::new();

@@ -1,5 +1,5 @@
-//! A backup that is being restored says so in its own folder, until the restore is complete: whoever prunes may have
-//! another state than the one who restores.
+//! A backup that is being restored has a marker file in its own directory until the restore is complete. The run that
+//! prunes backups may use a different state directory from the one that restores.
 
 use std::fs::File;
 use std::io::{ErrorKind, Read as _, Write as _};
@@ -10,10 +10,10 @@ use super::BackupError;
 use super::folder::{PRIVATE_FILE, sync_dir};
 
 const NAME: &str = "being-restored.json";
-/// Longest record that is read.
+/// The maximum number of bytes that are read from the marker file.
 const LONGEST: u64 = 4096;
 
-/// Written before the first effect of a restore: who does it, in one line.
+/// Writes the marker file before the first effect of a restore. `who` identifies the run in one line.
 pub fn begin_restore(backup: &Path, who: &str) -> Result<(), BackupError> {
     let path = backup.join(NAME);
     let write = || {
@@ -26,7 +26,7 @@ pub fn begin_restore(backup: &Path, who: &str) -> Result<(), BackupError> {
     sync_dir(backup)
 }
 
-/// The restore is complete.
+/// Removes the marker file once the restore is complete.
 pub fn end_restore(backup: &Path) -> Result<(), BackupError> {
     let path = backup.join(NAME);
     match std::fs::remove_file(&path) {
@@ -35,7 +35,8 @@ pub fn end_restore(backup: &Path) -> Result<(), BackupError> {
     }
 }
 
-/// Who began to restore it and has not finished. A record that cannot be read is one all the same: then it is empty.
+/// Returns who started a restore of this backup and has not finished it. An unreadable marker file still counts, and
+/// yields an empty string.
 #[must_use]
 pub fn unfinished_restore(backup: &Path) -> Option<String> {
     let file = match File::open(backup.join(NAME)) {
@@ -58,7 +59,7 @@ mod tests {
         assert_eq!(unfinished_restore(backup.path()), None);
         end_restore(backup.path()).unwrap();
         begin_restore(backup.path(), "a long record of somebody").unwrap();
-        // Killed, and begun again.
+        // The first restore was killed, and another one starts.
         begin_restore(backup.path(), "somebody else").unwrap();
         assert_eq!(unfinished_restore(backup.path()).as_deref(), Some("somebody else"));
         end_restore(backup.path()).unwrap();

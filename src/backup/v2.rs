@@ -1,5 +1,5 @@
-//! The v2 key space: `etcdctl backup` of a live data directory, pulled to the controller, and the proof that it can be
-//! restored and holds what the live cluster held.
+//! Backs up the v2 key space: runs `etcdctl backup` on a live data directory, downloads the result, and verifies that
+//! it can be restored and matches the live cluster.
 
 use std::path::Path;
 use std::pin::Pin;
@@ -20,16 +20,16 @@ use crate::host::{Command, Output, Privilege};
 use crate::spec::model::Verify;
 use crate::units::{Bytes, Sha256};
 
-/// For the backup on the host and its way here.
+/// The timeout for creating the backup on the host and downloading it.
 const PULL: Duration = Duration::from_secs(30 * 60);
-/// `etcdctl` reads a log that etcd writes: it may catch half a record, and then fails.
+/// `etcdctl` reads the WAL while etcd writes it, and fails if it catches a partial record.
 const TOOL_ATTEMPTS: u32 = 3;
-/// Progress is told in steps of this many bytes.
+/// Progress is reported in steps of this many bytes.
 const STEP: u64 = 256 * 1024;
 
-/// Makes the backup in a private folder, sends it to standard output, removes it, whatever happens. The member's
-/// folders are shown to etcdctl through links: before 2.3 it cannot be told of a separate log directory. From 3.3 on it
-/// makes a v3 database that holds no key (observed 3.3.27); those of 3.0 to 3.2 make none, and a restore wants none.
+/// Creates the backup in a private directory, streams it to stdout, and always removes it. etcdctl sees the member's
+/// directories through symlinks, because before 2.3 it has no option for a separate WAL directory. Since 3.3 it creates
+/// a v3 database without keys (observed 3.3.27), which is removed: 3.0 to 3.2 create none, and a restore expects none.
 const PULL_SCRIPT: &str = r#"
 etcdctl=$1 data=$2 wal=$3
 umask 077
@@ -70,7 +70,7 @@ impl Pulled {
     }
 }
 
-/// Barrier, backup on the host, pull.
+/// Commits pending writes with a barrier, creates the backup on the host, and downloads it.
 pub(super) async fn pull(request: &Request<'_>, part: V2Part<'_>, dir: &Path) -> Result<Pulled, BackupError> {
     let client = request.source.client;
     let Some(etcdctl) = request.tools.host_etcdctl else {
@@ -78,7 +78,7 @@ pub(super) async fn pull(request: &Request<'_>, part: V2Part<'_>, dir: &Path) ->
     };
     let path = dir.join(V2_ARCHIVE);
     let before = look(request).await?;
-    // Without it the last acknowledged write is missing on 3.x: its commit is not in the log yet.
+    // Without the barrier, 3.x would miss the last acknowledged write, because its commit is not in the WAL yet.
     client.v2_barrier().await?;
     let mut attempt = 0;
     let (size, sha256) = loop {
@@ -111,8 +111,8 @@ async fn look(request: &Request<'_>) -> Result<Option<V2Tree>, EtcdError> {
 
 fn pull_error(output: &Output) -> BackupError {
     let command = match output.status {
-        Some(70) => "making a folder below /var/tmp on the host",
-        Some(72) => "etcdctl backup (it made no backup)",
+        Some(70) => "creating a directory in /var/tmp on the host",
+        Some(72) => "etcdctl backup (it created no backup)",
         Some(73) => "packing the backup on the host",
         _ => "etcdctl backup",
     };
@@ -121,7 +121,7 @@ fn pull_error(output: &Output) -> BackupError {
     BackupError::Tool { command: command.to_owned(), status, said: crate::etcd::shown(tail) }
 }
 
-/// Unpacks it, starts it, compares all keys. With `db`, the snapshot of the same member, on 3.x.
+/// Unpacks the backup, starts it, and compares all keys. On 3.x, `db` is the snapshot of the same member.
 pub(super) async fn prove(
     request: &Request<'_>,
     release: &Release,
@@ -152,9 +152,10 @@ pub(super) async fn prove(
     let compared = v2_compare::compare(&looks.before, &looks.after, &restored)
         .map_err(|problem| BackupError::V2Differs { problem })?;
     let check = Check {
-        what: "trial restore, all v2 keys and directories".to_owned(),
+        what: "test restore, all v2 keys and directories".to_owned(),
         result: format!(
-            "{} as on the live cluster; {} changed meanwhile; {} expired; hidden ones cannot be listed; restored {}",
+            "{} match the live cluster; {} changed during the backup; {} expired; hidden keys cannot be listed; \
+             restored {}",
             compared.equal,
             compared.changed_meanwhile,
             compared.expired,
@@ -165,15 +166,16 @@ pub(super) async fn prove(
     Ok((content, vec![check]))
 }
 
-/// Where the raft snapshot in the backup is newer than the v3 snapshot, the two do not start together.
+/// Requests a retry if the raft snapshot in the backup is newer than the v3 snapshot, because etcd cannot start from
+/// that pair.
 pub(super) fn fits(pulled: &Pulled, saved: &v3::Saved) -> Outcome<()> {
     match pulled.contents.snap_index {
-        Some(index) if index > saved.applied => Outcome::Again("took a raft snapshot of its own in between"),
+        Some(index) if index > saved.applied => Outcome::Again("took a raft snapshot in the meantime"),
         _ => Outcome::Done(()),
     }
 }
 
-/// A file that is digested and counted as it is written.
+/// A file that is hashed and counted as it is written.
 struct Counted<'a> {
     file: tokio::fs::File,
     hash: sha2::Sha256,

@@ -1,38 +1,38 @@
-//! Whether a restored v2 backup holds what the live cluster held, for a cluster that is written to all the while.
+//! Checks that a restored v2 backup matches the live cluster, while that cluster accepts writes.
 //!
-//! The live keys are read before the backup (through a quorum) and after it; the restored ones lie in between. The
-//! index at which a key was last changed survives the restore, where etcdctl copies all entries of the log as they are
-//! (seen on 2.1.1, 2.2.5, 3.1.20, 3.2.32). So, however busy the cluster:
+//! The live keys are read before the backup (through a quorum) and after it, and the restored state is between the two.
+//! A key's modification index survives the restore if etcdctl copies all log entries unchanged (observed on 2.1.1,
+//! 2.2.5, 3.1.20, 3.2.32). So, however busy the cluster is:
 //!
-//! 1. a restored key that was last changed before the first look must be in the first look, the same;
-//! 2. let the horizon be the newest change that is in the restored copy and still in the second look: every key of
-//!    the second look that was last changed up to the horizon must be in the restored copy, the same.
+//! 1. A restored key that was last modified before the first read must be identical in the first read.
+//! 2. Let the horizon be the newest change that is both in the restored copy and in the second read. Every key of the
+//!    second read that was last modified up to the horizon must be identical in the restored copy.
 //!
-//! The first finds keys that should be gone and old values, the second finds keys that are missing, with no gap in
-//! the order of writes. What stays open is what was changed more than once during the backup, and keys that expire
-//! by themselves, which may be gone from the restored copy already. Hidden keys cannot be listed, so they are not
-//! compared.
+//! The first rule finds stale values and keys that should be gone. The second finds missing keys, with no gap in the
+//! order of writes. Not covered are keys that changed more than once during the backup, and keys with a TTL, which may
+//! already have expired in the restored copy. Hidden keys cannot be listed, so they are not compared.
 //!
-//! A later etcdctl leaves entries out of the log, or adds some (seen on 3.3.27, 3.4.23, 3.5.33), and the indexes of all keys move: only their
-//! order stays. Then what did not change between the two looks must be there, and nothing may be there that is older than some of
-//! it and was not live at the first look.
+//! Later versions of etcdctl drop or add log entries (observed on 3.3.27, 3.4.23, 3.5.33), which shifts all indexes and
+//! preserves only their order. In that case, every key that did not change between the two reads must be present, and
+//! any restored key that is older than one of those must have been live at the first read.
 
 use std::collections::HashMap;
 
 use crate::etcd::{V2Key, V2Tree, shown};
 
-/// What was found equal.
+/// The result of a successful comparison.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Compared {
-    /// Restored keys and directories that are also live, the same.
+    /// Restored keys and directories that are identical on the live cluster.
     pub equal: u64,
-    /// Restored, and changed or removed on the live cluster since.
+    /// Restored keys that have since been changed or removed on the live cluster.
     pub changed_meanwhile: u64,
-    /// Live with a time to live, and gone from the restored copy.
+    /// Live keys with a TTL that are missing from the restored copy.
     pub expired: u64,
 }
 
-/// `Err` is a sentence that names the first key that is wrong.
+/// Compares the restored keys with the live ones before and after the backup. The error names the first key that
+/// differs.
 pub fn compare(before: &V2Tree, after: &V2Tree, restored: &V2Tree) -> Result<Compared, String> {
     compare_as_named(before, after, restored).or_else(|why| {
         let [before, after, restored] = [before, after, restored].map(with_short_numbers);
@@ -40,8 +40,8 @@ pub fn compare(before: &V2Tree, after: &V2Tree, restored: &V2Tree) -> Result<Com
     })
 }
 
-/// Keys that etcd names by a number (POST) are `/queue/13` to 2.1, and `/queue/00000000000000000013` from 2.2 on, also where it goes
-/// through a log of 2.1.
+/// Strips the zero padding from in-order keys (POST). 2.1 names such a key `/queue/13`. 2.2 and later name it
+/// `/queue/00000000000000000013`, even when replaying a 2.1 log.
 fn with_short_numbers(tree: &V2Tree) -> V2Tree {
     let mut tree = tree.clone();
     for key in &mut tree.nodes {
@@ -95,7 +95,8 @@ fn compare_as_named(before: &V2Tree, after: &V2Tree, restored: &V2Tree) -> Resul
     Ok(compared)
 }
 
-/// Where all indexes have moved. `newest`: the last change in the restored copy of what did not change between the looks.
+/// Compares the trees when all indexes have shifted. `newest` is the highest index in the restored copy among the keys
+/// that did not change between the two reads.
 fn compare_moved(
     before: &V2Tree,
     after: &HashMap<&str, &V2Key>,
@@ -124,9 +125,9 @@ fn compare_moved(
     Ok(compared)
 }
 
-/// Whether a member holds what a restored copy held: clients may write to it already. `Err` names the first key that is
-/// wrong. What was written since has an index above `restored`'s; what was removed since is gone without a trace, so
-/// there may be no more of it than writes since.
+/// Checks that a member has the restored keys, although clients may already be writing to it. The error names the first
+/// key that differs. Later writes have an index above that of `restored`. Removed keys leave no trace, so there may be
+/// at most as many missing keys as later writes.
 pub fn holds(restored: &V2Tree, live: &V2Tree) -> Result<Held, String> {
     holds_as_named(restored, live)
         .or_else(|why| holds_as_named(&with_short_numbers(restored), &with_short_numbers(live)).map_err(|_| why))
@@ -141,10 +142,10 @@ fn holds_as_named(restored: &V2Tree, live: &V2Tree) -> Result<Held, String> {
             Some(found) if found.node == key.node && found.modified == key.modified => held.equal += 1,
             Some(found) if found.modified > restored.index => held.changed_since += 1,
             None if may_expire(key, &restored_nodes) => held.expired += 1,
-            // A key that a client has removed leaves only the index behind.
+            // Removing a key leaves no trace except a higher index.
             None if removed < live.index.saturating_sub(restored.index) => {
                 held.changed_since += 1;
-                // What was in a directory goes with it, by one write.
+                // Removing a directory removes its contents in a single write.
                 removed += u64::from(above(&key.path).is_none_or(|directory| live_nodes.contains_key(directory)));
             }
             found => return Err(missing(key, found.copied(), restored.index)),
@@ -152,18 +153,18 @@ fn holds_as_named(restored: &V2Tree, live: &V2Tree) -> Result<Held, String> {
     }
     for key in live.nodes.iter().filter(|key| key.modified <= restored.index) {
         if !restored_nodes.contains_key(&*key.path) {
-            return Err(format!("{} is there, and is not in the backup", shown(key.path.as_bytes())));
+            return Err(format!("{} exists, but is not in the backup", shown(key.path.as_bytes())));
         }
     }
     Ok(held)
 }
 
-/// The directory that a key is in; `None` for one at the top.
+/// Returns a key's parent directory, or `None` at the top level.
 fn above(path: &str) -> Option<&str> {
     path.rsplit_once('/').map(|(directory, _)| directory).filter(|directory| !directory.is_empty())
 }
 
-/// How a member's keys stand to what was restored.
+/// How a member's keys compare with the restored ones.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Held {
     pub equal: u64,
@@ -179,7 +180,7 @@ fn same(one: Option<&V2Key>, other: &V2Key) -> bool {
     one.is_some_and(|one| one.node == other.node && one.modified == other.modified)
 }
 
-/// It, or a directory above it, has a time to live.
+/// Whether the key or one of its parent directories has a TTL.
 fn may_expire(key: &V2Key, nodes: &HashMap<&str, &V2Key>) -> bool {
     let mut path: &str = &key.path;
     if key.expires {
@@ -198,11 +199,15 @@ fn stale(key: &V2Key, live: Option<&V2Key>, index: u64) -> String {
     let path = shown(key.path.as_bytes());
     match live {
         None => {
-            format!("{path} of index {} is restored, and was gone from the live cluster at index {index}", key.modified)
+            format!(
+                "{path} (index {}) is in the restored copy, but was gone from the live cluster at index {index}",
+                key.modified
+            )
         }
         Some(live) => {
             format!(
-                "{path} is restored as of index {}, live it was as of index {} at index {index}",
+                "{path} was modified at index {} in the restored copy, but at index {} on the live cluster as of \
+                 index {index}",
                 key.modified, live.modified
             )
         }
@@ -213,13 +218,14 @@ fn missing(key: &V2Key, found: Option<&V2Key>, horizon: u64) -> String {
     let path = shown(key.path.as_bytes());
     match found {
         None => {
-            format!("{path} of index {} is missing from the restored copy, which goes to index {horizon}", key.modified)
+            format!("{path} (index {}) is missing from the restored copy, which reaches index {horizon}", key.modified)
         }
         Some(found) if found.modified == key.modified => {
-            format!("{path} of index {} has another value in the restored copy", key.modified)
+            format!("{path} (index {}) has a different value in the restored copy", key.modified)
         }
         Some(found) => format!(
-            "{path} is as of index {} in the restored copy, live as of index {}; the copy goes to index {horizon}",
+            "{path} was modified at index {} in the restored copy, but at index {} on the live cluster; the copy \
+             reaches index {horizon}",
             found.modified, key.modified
         ),
     }
@@ -248,7 +254,7 @@ mod tests {
         let good = compare(&live, &live, &live).unwrap();
         assert_eq!(good, Compared { equal: 2, changed_meanwhile: 0, expired: 0 });
         let without_last = tree(11, &[key("/a", 1, 5)]);
-        assert!(compare(&live, &live, &without_last).unwrap_err().contains("\"/b\" of index 9 is missing"));
+        assert!(compare(&live, &live, &without_last).unwrap_err().contains("\"/b\" (index 9) is missing"));
         let other_value = tree(11, &[key("/a", 3, 5), key("/b", 2, 9)]);
         assert!(compare(&live, &live, &other_value).is_err());
         let one_too_many = tree(11, &[key("/a", 1, 5), key("/b", 2, 9), key("/c", 1, 3)]);
@@ -284,7 +290,7 @@ mod tests {
         assert!(compare(&before, &after, &gap).unwrap_err().contains("\"/b\""));
     }
 
-    /// As if the first write had been left out of the log.
+    /// Shifts the indexes as if the first write had been dropped from the log.
     fn moved(tree: &V2Tree) -> V2Tree {
         let nodes = tree.nodes.iter().map(|key| V2Key { modified: key.modified - 1, ..key.clone() }).collect();
         V2Tree { index: tree.index - 1, nodes }
@@ -313,7 +319,7 @@ mod tests {
         assert_eq!(compare(&live, &live, &restored).unwrap(), Compared { equal: 1, changed_meanwhile: 0, expired: 3 });
     }
 
-    /// The store after each of some writes, keyed by index. `None` removes.
+    /// Returns the store after each write, by index. A `None` value removes the key.
     fn history(writes: &[(u8, Option<u8>)]) -> Vec<V2Tree> {
         let mut store = BTreeMap::new();
         let mut states = vec![tree(0, &[])];
@@ -350,7 +356,7 @@ mod tests {
         fn a_lost_write_before_the_first_look_is_always_found((writes, a, b, lost) in a_writer()) {
             let states = history(&writes);
             let (before, after) = (&states[a.min(b)], &states[a.max(b)]);
-            // A key that no later write touches is taken out of the restored copy.
+            // Remove a key that no later write touches from the restored copy.
             let kept: Vec<_> = before.nodes.iter().filter(|key| after.nodes.contains(key)).collect();
             prop_assume!(!kept.is_empty());
             let gone = kept[lost % kept.len()].path.clone();

@@ -1,4 +1,4 @@
-//! The v3 key space: snapshot, and the proof that it can be restored and holds what the live cluster holds.
+//! Backs up the v3 key space: takes a snapshot, and verifies that it can be restored and matches the live cluster.
 
 use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -13,17 +13,17 @@ use crate::etcd::snapshot::{self, SnapshotFacts};
 use crate::etcd::{Client, SnapshotDb};
 use crate::units::{Bytes, Hinted, RaftIndex, Revision};
 
-/// The digest at the end of a snapshot, which is not part of the database.
+/// The size of the digest at the end of a snapshot, which is not part of the database.
 const TRAILER: u64 = 32;
-/// Progress is told in steps of this many bytes.
+/// Progress is reported in steps of this many bytes.
 const STEP: u64 = 256 * 1024;
 
 /// A snapshot on disk.
 pub(super) struct Saved {
     facts: SnapshotFacts,
-    /// It holds this revision at least.
+    /// The snapshot includes at least this revision.
     at_least: Revision,
-    /// Every raft snapshot up to this index was on the member's disk, with its db, before this was taken.
+    /// Every raft snapshot up to this index was on the member's disk, with its db, before this snapshot was taken.
     pub applied: RaftIndex,
 }
 
@@ -33,7 +33,7 @@ impl Saved {
     }
 }
 
-/// Streams a snapshot into the folder.
+/// Streams a snapshot into the directory.
 pub(super) async fn save(
     request: &Request<'_>,
     part: V3Part,
@@ -42,7 +42,7 @@ pub(super) async fn save(
 ) -> Result<Saved, BackupError> {
     let client = request.source.client;
     let applied = client.status().await?.raft_index;
-    // Of this very member, and after it everything acknowledged is in it.
+    // After a linearizable read on this member, it has every acknowledged write.
     let at_least = client.linearizable_read().await?;
     if let Some(wanted) = part.not_older_than
         && at_least < wanted
@@ -61,17 +61,17 @@ pub(super) async fn save(
     };
     let facts = client.snapshot(&mut file, &progress).await?;
     file.sync_all().await.map_err(|error| BackupError::file(&path, &error))?;
-    // Read back: what counts is what is on the disk.
+    // Read the file back, to verify what is actually on disk.
     let stored = snapshot::verify(&path, Some(facts.sha256)).await?;
     checks.push(Check {
         what: "snapshot hash".to_owned(),
-        result: format!("{} bytes, SHA-256 {} as etcd sent it", stored.size.0, stored.sha256),
+        result: format!("{} bytes, SHA-256 {} as sent by etcd", stored.size.0, stored.sha256),
     });
     checks.push(Check {
         what: "snapshot age".to_owned(),
         result: format!(
-            "holds revision {at_least} at least{}",
-            part.not_older_than.map(|wanted| format!(", {wanted} is wanted")).unwrap_or_default()
+            "includes at least revision {at_least}{}",
+            part.not_older_than.map(|wanted| format!(", {wanted} is required")).unwrap_or_default()
         ),
     });
     Ok(Saved { facts, at_least, applied })
@@ -110,7 +110,7 @@ pub(super) async fn prove(
     let removed = tokio::fs::remove_dir_all(&data_dir).await;
     let (Verified { check, keys }, follower_problem) = compared?;
     removed.map_err(|error| BackupError::file(&data_dir, &error))?;
-    // The restore of some releases was caught changing the file it reads.
+    // The restore command of some releases has been observed to modify its input file.
     snapshot::verify(&path, Some(saved.facts.sha256)).await?;
     Ok((V3Content { revision, keys, ..saved.content() }, follower_problem.into_iter().chain([check]).collect()))
 }
@@ -120,14 +120,14 @@ async fn check_revision(copy: &Client, of_snapshot: Revision, saved: &Saved) -> 
     let restored = copy.status().await.map_err(BackupError::of_copy)?.revision.min(of_snapshot);
     let wanted = of_snapshot.max(saved.at_least);
     if restored < wanted {
-        let (restored, live) = (restored.to_string(), format!("{wanted} at the snapshot"));
+        let (restored, live) = (restored.to_string(), format!("{wanted} at the time of the snapshot"));
         return Err(BackupError::Differs { what: "revision", restored, live });
     }
     Ok(())
 }
 
-/// `live` is the follower's summary if there is a follower. A follower that fails, or holds other data, must not cost the
-/// backup: the source decides then, and the returned check records why.
+/// `live` is the follower's summary if there is a follower. A follower that fails or has different data must not fail
+/// the backup. In that case the source decides, and the returned check records why.
 async fn compare(
     part: V3Part,
     (follower, source): (Option<LiveMember<'_>>, LiveMember<'_>),
@@ -148,7 +148,7 @@ async fn compare(
     Ok((verified, Some(problem)))
 }
 
-/// The database of a saved snapshot, without the digest at its end, as `member/snap/db` of a data directory.
+/// Copies the database of a saved snapshot, without its trailing digest, to `member/snap/db` in a data directory.
 pub(super) async fn place_db(dir: &Path, data_dir: &Path, saved: &Saved) -> Result<(), BackupError> {
     let (from, to) = (dir.join(SNAPSHOT), data_dir.join("member/snap/db"));
     if let Some(parent) = to.parent() {
@@ -157,7 +157,7 @@ pub(super) async fn place_db(dir: &Path, data_dir: &Path, saved: &Saved) -> Resu
     copy_database(&from, &to, saved.facts.size).await
 }
 
-/// The database in a snapshot of so many bytes, without the digest at its end.
+/// Copies the database out of a snapshot of this size, without its trailing digest.
 pub(super) async fn copy_database(from: &Path, to: &Path, size: Bytes) -> Result<(), BackupError> {
     let source = tokio::fs::File::open(from).await.map_err(|error| BackupError::file(from, &error))?;
     let mut source = source.take(size.0.saturating_sub(TRAILER));

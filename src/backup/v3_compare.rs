@@ -16,10 +16,10 @@ pub(crate) struct LiveMember<'a> {
     pub client: &'a Client,
 }
 
-/// What to read from the copy and the live member, as found in the snapshot file.
+/// What to read from the copy and the live member, derived from the snapshot file.
 pub(super) struct ReadPlan {
     pub revision: Revision,
-    /// Keys at which to end the ranges.
+    /// The keys at which to split the key space into ranges.
     pub splits: Vec<Vec<u8>>,
 }
 
@@ -34,7 +34,7 @@ pub(super) enum LiveSummary {
 /// A comparison that passed.
 pub(super) struct Verified {
     pub check: Check,
-    /// Of the copy, if all its keys were read.
+    /// The digest of the copy, if all its keys were read.
     pub keys: Option<KeyDigest>,
 }
 
@@ -67,8 +67,8 @@ impl LiveMember<'_> {
             && hashes_match(live, copy, at).await?
         {
             let check = Check {
-                what: format!("trial restore, HashKV at revision {at}"),
-                result: format!("{:08x} as on the live cluster", live.hash),
+                what: format!("test restore, HashKV at revision {at}"),
+                result: format!("{:08x} matches the live cluster", live.hash),
             };
             return Ok(Verified { check, keys: None });
         }
@@ -93,22 +93,25 @@ impl LiveMember<'_> {
         };
         let except = match changed_since {
             0 => String::new(),
-            keys => format!(", except {keys} that clients changed or deleted since (the revision was compacted)"),
+            keys => {
+                format!(", except for {keys} that clients have changed or deleted since (the revision was compacted)")
+            }
         };
         let check = Check {
-            what: format!("trial restore, all keys at revision {at}"),
-            result: format!("{} as on the live cluster{except}", summary(&restored)),
+            what: format!("test restore, all keys at revision {at}"),
+            result: format!("{} matches the live cluster{except}", summary(&restored)),
         };
         Ok(Verified { check, keys: Some(restored) })
     }
 }
 
-/// Up to 3.4 there is no hash at the very revision that was compacted to, though its keys can be read.
+/// Whether the error means that no hash is available. Up to 3.4, the exact revision of a compaction has no hash,
+/// although its keys can be read.
 fn has_no_hash(error: &EtcdError) -> bool {
     error.is_unsupported() || matches!(error, EtcdError::Compacted { .. })
 }
 
-/// False if the hashes cannot be compared, and an error if they differ.
+/// Returns false if the hashes cannot be compared, and an error if they differ.
 async fn hashes_match(live: HashKv, copy: &Client, at: Revision) -> Result<bool, BackupError> {
     let restored = match copy.hash_kv(at).await {
         Err(error) if has_no_hash(&error) => return Ok(false),

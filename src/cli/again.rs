@@ -1,4 +1,4 @@
-//! The command that does what was shown, with what was given to this one.
+//! Builds suggested commands that repeat the options of the current one.
 
 use std::path::Path;
 
@@ -9,13 +9,13 @@ use crate::drift::Finding;
 use crate::plan::model::{Kind, Plan};
 use crate::view::Again;
 
-/// What finishes the run of this plan, should that be cut short: given what this command was given. `sensitive` are the variables
-/// whose values are never shown.
+/// Returns the command that finishes this plan if its run is interrupted. `sensitive` lists the variables whose values
+/// are never shown.
 pub fn finish(context: &Context, plan: &Plan, sensitive: &[String]) -> Again {
     of_plan(context, plan, plan.finished_by(), sensitive)
 }
 
-/// What does what this plan says.
+/// Returns the command that applies this plan.
 pub fn perform(context: &Context, plan: &Plan, sensitive: &[String]) -> Again {
     of_plan(context, plan, plan.done_by(), sensitive)
 }
@@ -26,7 +26,7 @@ fn of_plan(context: &Context, plan: &Plan, mut words: Vec<String>, sensitive: &[
     command(context, &words, sensitive)
 }
 
-/// A way that was cut short is cut short again.
+/// Returns the `-until` option, if the plan stops before the declared version.
 fn until(plan: &Plan) -> Option<String> {
     let goal = plan.goal().minor();
     let goes_on = matches!(plan.kind, Kind::Upgrade | Kind::Downgrade);
@@ -34,7 +34,7 @@ fn until(plan: &Plan) -> Option<String> {
     (goes_on && goal != plan.declared.version.minor()).then(|| format!("-until={goal}"))
 }
 
-/// `words` are the command's own: its name, and what it is given after all options.
+/// Builds a command with the current options. `words` are the command's name and the arguments that follow the options.
 pub fn command(context: &Context, words: &[&str], sensitive: &[String]) -> Again {
     let mut again = program(context.chdir.as_deref());
     let mut words = words.iter().map(|&word| word.to_owned());
@@ -46,7 +46,7 @@ pub fn command(context: &Context, words: &[&str], sensitive: &[String]) -> Again
     again
 }
 
-/// `apply` of a saved plan. The spec is read again, with its variables, only where the plan says so.
+/// Returns the `apply` command for a saved plan. Variables are included only if the plan needs to read the spec again.
 pub fn apply_saved(context: &Context, file: &Path, reads_spec: bool, sensitive: &[String]) -> Again {
     let path = file.display().to_string();
     let path = if path.starts_with('-') { format!("./{path}") } else { path };
@@ -54,7 +54,7 @@ pub fn apply_saved(context: &Context, file: &Path, reads_spec: bool, sensitive: 
     Again { words: [program(context.chdir.as_deref()).words, vec!["apply".to_owned(), path], options].concat(), untold }
 }
 
-/// A command of earlier, typed where this one was.
+/// Replaces the `-chdir` of an earlier command with the current one.
 pub fn from_here(context: &Context, earlier: Again) -> Again {
     let mut again = program(context.chdir.as_deref());
     let own = earlier.words.iter().position(|word| !word.starts_with('-') && word != "quorate").unwrap_or_default();
@@ -63,13 +63,13 @@ pub fn from_here(context: &Context, earlier: Again) -> Again {
     again
 }
 
-/// The program, as it finds the folder of the spec.
+/// Returns the program name with its `-chdir` option.
 pub fn program(chdir: Option<&Path>) -> Again {
     let chdir = chdir.map(|dir| format!("-chdir={}", dir.display()));
     Again { words: ["quorate".to_owned()].into_iter().chain(chdir).collect(), untold: Vec::new() }
 }
 
-/// What the spec was given: when the plan in hand was saved, and now.
+/// Returns the variable and cluster options of the saved plan, followed by those of this command.
 pub fn given(context: &Context, sensitive: &[String]) -> Given {
     let (mut options, mut untold) = (Vec::new(), Vec::new());
     for input in &context.inputs {
@@ -93,7 +93,7 @@ pub fn given(context: &Context, sensitive: &[String]) -> Given {
     Given { words: [saved.words.clone(), options.concat()].concat(), untold: [saved.untold.clone(), untold].concat() }
 }
 
-/// Gives the commands that findings advise what this one was given.
+/// Adds this command's options to the commands that findings suggest.
 pub fn in_findings<'f>(context: &Context, findings: impl IntoIterator<Item = &'f mut Finding>, sensitive: &[String]) {
     let again = command(context, &["plan"], sensitive);
     for finding in findings {
@@ -101,7 +101,8 @@ pub fn in_findings<'f>(context: &Context, findings: impl IntoIterator<Item = &'f
     }
 }
 
-/// The same for a failure. Of a spec that cannot be read it is not known which values are secret: none is repeated.
+/// Adds this command's options to the commands that a failure suggests. If the spec cannot be read, any value might be
+/// sensitive, so none is repeated.
 pub fn in_failure(context: &Context, failure: Failure) -> Failure {
     let sensitive = match failure {
         Failure::Spec(_) | Failure::Usage(_) => None,
@@ -134,7 +135,7 @@ mod tests {
         let advice =
             "see `journalctl`; then `quorate apply`, or `quorate restore BACKUP`; `quorate explain x` tells more";
         let told = command(&context, &["plan"], &["pw".to_owned()]).told_in(advice);
-        let secret = "(and -var pw as given: what may be secret is not repeated)";
+        let secret = "(and -var pw as before; possible secrets are not shown)";
         let apply = format!("`quorate apply -var a=1 -cluster=main` {secret}");
         let restore = format!("`quorate restore BACKUP -var a=1 -cluster=main` {secret}");
         assert_eq!(told, format!("see `journalctl`; then {apply}, or {restore}; `quorate explain x` tells more"));

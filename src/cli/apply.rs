@@ -1,4 +1,4 @@
-//! `quorate apply`: does what is planned now, after asking, or what a saved plan says.
+//! `quorate apply`: plans and applies after approval, or applies a saved plan.
 
 use std::path::Path;
 use std::time::Duration;
@@ -28,7 +28,7 @@ pub fn run(args: &ApplyArgs, context: &Context) -> Result<Exit, Failure> {
             Some(path) => {
                 let plan = file::load(path)?;
                 let saved_with = Given { words: plan.given.clone(), untold: plan.untold.clone() };
-                // What goes on from it needs its spec, wherever this was typed.
+                // Follow-up commands need the plan's spec directory, wherever this command was run.
                 let elsewhere = plan.spec_dir.clone().filter(|dir| *dir != context.dir && !plan.declared.has_sealed());
                 let context = &Context { saved_with, chdir: elsewhere.or(context.chdir.clone()), ..context.clone() };
                 saved(plan, path, context).await.map_err(|failure| again::in_failure(context, failure))
@@ -43,10 +43,10 @@ fn request(args: &ApplyArgs) -> Request {
     Request { command: "apply", planned_by: Some(&["plan"]), options }
 }
 
-/// Approved when it was saved.
+/// Applies a saved plan, which needs no further approval.
 async fn saved(plan: Plan, path: &Path, context: &Context) -> Result<Exit, Failure> {
     if !context.inputs.is_empty() && !plan.declared.has_sealed() {
-        let message = "a saved plan holds the values of its variables: -var and -var-file have no place beside it";
+        let message = "-var and -var-file cannot be used with a saved plan, which already contains its variable values";
         return Err(Failure::Usage(message.to_owned()));
     }
     let screen = &context.screen;
@@ -62,7 +62,7 @@ async fn saved(plan: Plan, path: &Path, context: &Context) -> Result<Exit, Failu
     let live = session::patiently(screen, &reporter, session.patience(), open).await;
     reporter.close();
     let live = live?;
-    // A saved plan that was cut short no longer fits: what goes on is the spec.
+    // A saved plan is stale once interrupted, so the run continues from the spec.
     apply_all(context, &session, plan, live).await
 }
 
@@ -80,7 +80,8 @@ async fn fresh(args: &ApplyArgs, context: &Context) -> Result<Exit, Failure> {
             say(
                 context,
                 format!(
-                    "what {names} was started with is another than when it was last approved of: drift takes it as it is from now on"
+                    "the startup options of {names} changed since they were last approved, and are now the drift \
+                     baseline"
                 ),
             );
         }
@@ -120,7 +121,7 @@ impl Frontend for Terminal<'_> {
         let (context, screen) = (self.context, &self.context.screen);
         match event {
             PathEvent::Soaking { next, duration } => {
-                say(context, format!("the rung to {next} begins in {duration} (rung_soak)"));
+                say(context, format!("the rung to {next} starts in {duration} (rung_soak)"));
             }
             PathEvent::NextRung(plan) => match screen.format {
                 Format::Human if !screen.verbose => screen.out.write(&rung_text(plan, screen.style())),
@@ -128,7 +129,7 @@ impl Frontend for Terminal<'_> {
             },
             PathEvent::Finished { goal, completed } => {
                 let took = Span::from_secs(completed.took.as_secs());
-                say(context, format!("{} rungs to {goal} done in {took}", completed.rungs));
+                say(context, format!("completed {} rungs to {goal} in {took}", completed.rungs));
             }
         }
     }
@@ -142,25 +143,25 @@ impl Frontend for Terminal<'_> {
     }
 }
 
-/// Between runs.
+/// Prints a notice between runs.
 fn say(context: &Context, text: String) {
     let reporter = context.screen.reporter(None);
     reporter.event(&Event::Notice { text });
     reporter.close();
 }
 
-/// Nobody has approved of this.
+/// The error for a rung that differs from the approved forecast.
 fn another_way(planned: &Version, foreseen: &Version) -> Failure {
     Failure::Ruled {
         rule: CommandRule::Approved,
         message: format!(
-            "the next rung was to lead to {foreseen}; by what is there now it leads to {planned}: nobody has approved that"
+            "the next rung was approved for {foreseen}, but now leads to {planned}, which is not approved"
         ),
-        todo: vec!["`quorate plan` shows what is left; `quorate apply` goes on".to_owned()],
+        todo: vec!["run `quorate plan` to see the remaining work, then `quorate apply` to continue".to_owned()],
     }
 }
 
-/// One plan, from start to end.
+/// Executes a single plan.
 pub(super) async fn perform(context: &Context, session: &Session, plan: &Plan, live: Live) -> Result<Exit, Failure> {
     if plan.is_empty() {
         return Ok(Exit::Success);
@@ -182,7 +183,7 @@ async fn run_one(
     let result = session::execute(session, (plan, &again), &live, signals, &|event| reporter.event(&event)).await;
     signals.run_is_over();
     live.close().await;
-    // Before an error is shown as well: it must not be drawn over.
+    // Close before an error is printed too, so that the progress display does not overwrite it.
     reporter.close();
     let ran = result?;
     report::finish(context, session, &ran, &reporter, again);

@@ -1,4 +1,4 @@
-//! The question before a cluster is touched. Only 'yes' will be accepted.
+//! Asks for approval before changing a cluster. Only 'yes' is accepted.
 
 use std::io::{BufRead as _, IsTerminal as _, Read as _};
 use std::time::{Duration, Instant};
@@ -15,24 +15,24 @@ use crate::plan::model::Plan;
 use crate::session::{CommandRule, Live, Session};
 use crate::view::{Output, TerminalKind};
 
-/// How long an answer is waited for. Meanwhile nobody else can work on the cluster.
+/// How long to wait for an answer. The cluster stays locked in the meantime.
 const PATIENCE: Duration = Duration::from_secs(60 * 60);
 
-/// More than anybody types for an answer.
+/// The maximum length of an answer, in bytes.
 const LONGEST_ANSWER: u64 = 1024;
 
-/// What was asked for: advice that left a part of it out would be for something else.
+/// The command that needs approval. Hints must repeat all of it, or they would suggest a different operation.
 pub struct Request {
-    /// `apply`, `rollback`, `restore`.
+    /// `apply`, `rollback` or `restore`.
     pub command: &'static str,
-    /// The command that saves its plan, where there is one.
+    /// The command that saves its plan, if there is one.
     pub planned_by: Option<&'static [&'static str]>,
-    /// What was given to it, but for what the spec is given.
+    /// Its options, except the variable and cluster options.
     pub options: Vec<String>,
 }
 
 impl Request {
-    /// How it is done where nobody answers.
+    /// Returns hints for running the command without a prompt.
     fn without_a_question(&self, context: &Context, session: &Session) -> Vec<String> {
         let line = |words: &[&str], last: &str| {
             let words = words.iter().copied().chain(self.options.iter().map(String::as_str)).chain([last]);
@@ -40,25 +40,25 @@ impl Request {
         };
         let first = match self.planned_by {
             Some(plan) => {
-                format!("read the plan, then apply exactly it: {}, then `quorate apply FILE`", line(plan, "-out=FILE"))
+                format!("save and review a plan, then apply it: {}, then `quorate apply FILE`", line(plan, "-out=FILE"))
             }
-            None => "run it on a terminal: it shows the plan, and asks".to_owned(),
+            None => "run the command in a terminal to review and approve the plan".to_owned(),
         };
-        vec![first, format!("or approve beforehand whatever is planned: {}", line(&[self.command], "-auto-approve"))]
+        vec![first, format!("or skip approval: {}", line(&[self.command], "-auto-approve"))]
     }
 }
 
-/// Refuses where nobody can be asked: `apply` before hosts are looked at.
+/// Fails if the user cannot be prompted. `apply` calls this before it contacts any host.
 pub fn can_ask(context: &Context, request: &Request) -> Result<(), Failure> {
     if nobody_to_ask(&context.screen).is_none() {
         return Ok(());
     }
-    // Which variables are never shown, the spec says.
+    // The spec defines which variables are sensitive.
     let todo = request.without_a_question(context, &super::session::open(context)?);
-    can_ask_for(&format!("{} needs somebody to approve the plan", request.command), &todo, &context.screen)
+    can_ask_for(&format!("{} requires approval of the plan", request.command), &todo, &context.screen)
 }
 
-/// The same, for another question.
+/// Like [`can_ask`], for any other prompt.
 pub fn can_ask_for(need: &str, todo: &[impl AsRef<str>], screen: &Screen) -> Result<(), Failure> {
     let Some(why) = nobody_to_ask(screen) else { return Ok(()) };
     Err(Failure::Ruled {
@@ -70,13 +70,13 @@ pub fn can_ask_for(need: &str, todo: &[impl AsRef<str>], screen: &Screen) -> Res
 
 pub fn nobody_to_ask(screen: &Screen) -> Option<&'static str> {
     Some(if !screen.input {
-        "-input=false forbids questions"
+        "-input=false disables prompts"
     } else if screen.format == Format::Json {
-        "-json leaves no place for a question"
+        "-json disables prompts"
     } else if !std::io::stdin().is_terminal() {
-        "standard input is not a terminal, so nobody can be asked"
+        "standard input is not a terminal"
     } else if question_goes_to(screen).is_none() {
-        "neither standard output nor standard error is a terminal, so nobody can be asked"
+        "neither standard output nor standard error is a terminal"
     } else {
         return None;
     })
@@ -92,7 +92,7 @@ pub fn question_goes_to(screen: &Screen) -> Option<&Output> {
     }
 }
 
-/// Asks about a plan, waits for the answer, and looks whether all is still as it was when the plan was made.
+/// Asks the user to approve a plan, then checks that nothing has changed since it was made.
 pub async fn ask(
     context: &Context,
     session: &Session,
@@ -100,7 +100,7 @@ pub async fn ask(
     request: &Request,
 ) -> Result<(), Failure> {
     let command = request.command;
-    let what = format!("Quorate will do what is described above, on cluster \"{}\".", plan.cluster);
+    let what = format!("Quorate will perform the actions described above on cluster \"{}\".", plan.cluster);
     let _until_then = end_at_interrupt(command, &context.screen);
     let asked = ask_whether("Do you want to perform these actions?", &what, command, &context.screen);
     asked.map_err(|failure| match failure {
@@ -116,15 +116,15 @@ pub async fn ask(
     Err(Failure::Ruled {
         rule: CommandRule::Approved,
         message: format!(
-            "since the plan was shown, this has changed: {}\nwhat was approved is not what would be done now: nothing was changed",
+            "these facts changed after the plan was shown: {}\nthe approved plan is stale, so nothing was changed",
             differences.join("; ")
         ),
-        todo: vec!["run the same command again: it plans anew".to_owned()],
+        todo: vec!["run the same command again to create a new plan".to_owned()],
     })
 }
 
-/// Ctrl-C in the place of an answer ends quorate with a word, until what this returns is dropped. Where it cannot be waited for, it
-/// ends quorate without one.
+/// Makes Ctrl-C at the prompt exit with a message, until the returned guard is dropped. If the handler cannot be
+/// installed, Ctrl-C exits silently.
 fn end_at_interrupt(command: &str, screen: &Screen) -> Option<Watching> {
     let mut interrupts = signal(SignalKind::interrupt()).ok()?;
     let (message, screen) = (format!("{command} was interrupted before anything was changed"), screen.clone());
@@ -146,7 +146,7 @@ impl Drop for Watching {
     }
 }
 
-/// Asks a question of which only 'yes' is an answer.
+/// Asks a question, and accepts only 'yes'.
 pub fn ask_whether(question: &str, what: &str, command: &str, screen: &Screen) -> Result<(), Failure> {
     let out = question_goes_to(screen).unwrap_or(&screen.err);
     out.write(&crate::view::question_text(question, what, screen.style()));
@@ -155,14 +155,14 @@ pub fn ask_whether(question: &str, what: &str, command: &str, screen: &Screen) -
         return Err(Failure::Ruled {
             rule: CommandRule::Approved,
             message: format!(
-                "nobody has answered within {} minutes: nothing was changed, and others can work on the cluster again",
+                "no answer within {} minutes: nothing was changed, and the cluster is unlocked again",
                 PATIENCE.as_secs() / 60
             ),
             todo: Vec::new(),
         });
     }
     let mut answer = String::new();
-    // An answer that is not text is not 'yes'.
+    // Input that is not valid UTF-8 is not 'yes'.
     let read = std::io::stdin().lock().take(LONGEST_ANSWER).read_line(&mut answer);
     out.write("\n");
     if read.is_ok() && is_yes(&answer) {
@@ -175,7 +175,8 @@ pub fn ask_whether(question: &str, what: &str, command: &str, screen: &Screen) -
     })
 }
 
-/// A terminal has something to read once a line is whole, or when it is gone. What cannot be waited for is read.
+/// Waits until the terminal has a complete line or is closed. If polling fails, returns true so that the caller reads
+/// anyway.
 fn is_answered_in_time() -> bool {
     let stdin = std::io::stdin();
     let end = Instant::now() + PATIENCE;

@@ -1,4 +1,4 @@
-//! What can be written on the command line.
+//! The command-line arguments.
 
 use std::ffi::OsString;
 use std::fmt::Write as _;
@@ -18,15 +18,15 @@ use crate::units::{ClusterName, Minor, Span, SpanError, Version};
 
 const ENVIRONMENT: &str = "\
 Environment:
-  QUORATE_VAR_name  a value for the variable \"name\"
-  QUORATE_LOG       log to standard error, such as: debug
+  QUORATE_VAR_name  set the variable \"name\"
+  QUORATE_LOG       log to standard error at this level, such as debug
   NO_COLOR, CLICOLOR, CLICOLOR_FORCE, TERM=dumb, COLUMNS
 
-Options may be written with one dash or with two. `quorate COMMAND -h` tells of a command.";
+Options take one dash or two. Run `quorate COMMAND -h` for help on a command.";
 
-/// Takes etcd clusters to the version and shape that is declared for them, member by member.
+/// Provision and upgrade etcd clusters from a declarative spec, one member at a time.
 ///
-/// Reads the .hcl files of the current folder. `plan` shows what would be done, `apply` does it.
+/// Quorate reads the .hcl files in the current directory. Run `plan` to preview the changes and `apply` to make them.
 #[derive(Debug, Parser)]
 #[command(name = "quorate", version)]
 #[command(arg_required_else_help = true)]
@@ -39,13 +39,13 @@ struct Line {
 
 #[derive(Debug, Args)]
 pub struct Global {
-    /// Do everything as if quorate had been started in this folder.
-    #[arg(long, global = true, value_name = "FOLDER")]
+    /// Switch to a different working directory before running the command.
+    #[arg(long, global = true, value_name = "DIR")]
     pub chdir: Option<PathBuf>,
-    /// Write no colours.
+    /// Disable colored output.
     #[arg(long, global = true)]
     pub no_color: bool,
-    /// With -input=false: ask nothing, and end where somebody would have to answer.
+    /// Set -input=false to fail instead of prompting for input.
     #[arg(long, global = true, value_name = "BOOL", default_value_t = true, action = clap::ArgAction::Set)]
     #[arg(num_args = 0..=1, require_equals = true, default_missing_value = "true", hide_default_value = true, hide_possible_values = true)]
     pub input: bool,
@@ -53,81 +53,81 @@ pub struct Global {
 
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Show what would be done, step by step; change nothing.
+    /// Show the changes required by the current spec.
     Plan(PlanArgs),
-    /// Do it: what is planned now, after asking, or a saved plan.
+    /// Create or update the cluster, or apply a saved plan.
     Apply(ApplyArgs),
-    /// Show the cluster as it is right now, member by member, and what is not well; change nothing.
+    /// Show the current status of the cluster and its members.
     Status(StatusArgs),
-    /// Look once, and show what is not as it is declared, or not well; change nothing.
+    /// Check the cluster for drift from the spec and for health problems.
     Drift(DriftArgs),
-    /// Write the first spec of a cluster that is there, by a look at its hosts; change nothing on them.
+    /// Generate a spec from an existing cluster, without changing it.
     Import(ImportArgs),
-    /// Go back to the version that was there before: a plan first, then, after asking, the deed.
+    /// Roll back to the previous version.
     Rollback(RollbackArgs),
     /// Show a saved plan.
     Show(ShowArgs),
-    /// Draw a plan: its steps in order, the point of no return, what undoes what.
+    /// Generate a graph of a plan's steps, rollbacks and point of no return.
     Graph(GraphArgs),
-    /// Check the spec; talk to no host.
+    /// Check whether the spec is valid, without contacting any host.
     Validate(ValidateArgs),
-    /// Bring specs into the usual form.
+    /// Reformat spec files in the standard style.
     Fmt(FmtArgs),
-    /// Take a backup now and verify it; or list, verify and prune those that are kept.
+    /// Take and verify a backup, or manage existing backups.
     Backup(BackupArgs),
-    /// Restore the whole cluster from a backup: a plan first, then, after asking, the deed. Writes since are lost.
+    /// Restore the cluster from a backup, discarding all later writes.
     Restore(RestoreArgs),
-    /// List the runs that are kept, or tell one of them step by step.
+    /// List recorded runs, or show the steps of one run.
     Runs(RunsArgs),
-    /// Write the report of a run that is kept: one HTML file that needs nothing else.
+    /// Write a self-contained HTML report of a recorded run.
     Report(ReportArgs),
-    /// Remove what quorate left on the hosts and nobody needs any more.
+    /// Remove files that quorate no longer needs from the hosts.
     Clean(CleanArgs),
-    /// Take away the lock record that a holder on another machine left.
+    /// Remove a stale lock left by another machine.
     Unlock(UnlockArgs),
-    /// Say what a name in a plan or a refusal stands for: a rule, a gate, a fact of etcd, an option, a rung.
+    /// Explain a rule, gate, etcd fact, option or rung.
     Explain(ExplainArgs),
-    /// Write what a shell needs to complete the command lines of quorate.
+    /// Generate a shell completion script.
     Completion(CompletionArgs),
-    /// Show the manual page of a command, or write all pages into a folder.
+    /// Show a command's manual page, or write all pages to a directory.
     Man(ManArgs),
-    /// Show the version of quorate.
+    /// Show the current quorate version.
     Version(VersionArgs),
 }
 
-/// What a command that reads the spec takes.
+/// Options of the commands that read the spec.
 #[derive(Debug, Args)]
 pub struct Declared {
-    /// A value for a variable. May be given more than once; what stands last wins, -var or -var-file.
+    /// Set a value for a variable. Can be repeated. The last -var or -var-file takes precedence.
     #[arg(long, value_name = "NAME=VALUE")]
     pub var: Vec<String>,
-    /// A file with values for variables. May be given more than once; what stands last wins, -var or -var-file.
+    /// Load variable values from a file. Can be repeated. The last -var or -var-file takes precedence.
     #[arg(long, value_name = "FILE")]
     pub var_file: Vec<PathBuf>,
-    /// The cluster that is meant, where the spec has several.
+    /// Select a cluster, if the spec declares more than one.
     #[arg(long, value_name = "NAME")]
     pub cluster: Option<String>,
 }
 
 #[derive(Debug, Args)]
 pub struct Json {
-    /// Write JSON, one object a line.
+    /// Produce machine-readable output, one JSON object per line.
     #[arg(long)]
     pub json: bool,
 }
 
 #[derive(Debug, Args)]
 pub struct PlanArgs {
-    /// Save the plan, to be applied exactly as it is: quorate apply FILE.
+    /// Save the plan to a file, for use with `quorate apply FILE`.
     #[arg(long, value_name = "FILE")]
     pub out: Option<PathBuf>,
-    /// End with 2 where there are changes, 0 where there are none.
+    /// Return a detailed exit code: 0 for no changes, 2 for changes.
     #[arg(long)]
     pub detailed_exitcode: bool,
-    /// Stop after the rung to this minor, such as 3.4, though more is declared.
+    /// Stop at this minor version, such as 3.4, instead of the declared version.
     #[arg(long, value_name = "MINOR", value_parser = minor_line)]
     pub until: Option<Minor>,
-    /// Plan the way back, as `rollback` would take it.
+    /// Plan a rollback, as `rollback` would perform it.
     #[arg(long)]
     pub rollback: bool,
     #[command(flatten)]
@@ -143,13 +143,13 @@ pub struct PlanArgs {
 
 #[derive(Debug, Args)]
 pub struct ApplyArgs {
-    /// A plan that `plan -out` saved. It is not asked about again.
+    /// A plan saved by `plan -out`. It is applied without asking for approval.
     #[arg(value_name = "PLANFILE", conflicts_with = "cluster")]
     pub plan_file: Option<PathBuf>,
-    /// Do not ask.
+    /// Do not ask for confirmation.
     #[arg(long)]
     pub auto_approve: bool,
-    /// Stop after the rung to this minor, such as 3.4, though more is declared.
+    /// Stop at this minor version, such as 3.4, instead of the declared version.
     #[arg(long, value_name = "MINOR", value_parser = minor_line, conflicts_with = "plan_file")]
     pub until: Option<Minor>,
     /// Show the plan in full, and report every operation of the run.
@@ -161,40 +161,39 @@ pub struct ApplyArgs {
     pub declared: Declared,
 }
 
-/// How often to look: a host is not to be kept busy by it.
+/// Parses the interval between drift checks. The minimum keeps the checks from overloading a host.
 fn schedule(text: &str) -> Result<Span, String> {
     const SHORTEST: Span = Span::from_secs(1);
     let span: Span = text.parse().map_err(|error: SpanError| error.to_string())?;
-    if span < SHORTEST { Err(format!("{SHORTEST} is the least")) } else { Ok(span) }
+    if span < SHORTEST { Err(format!("must be at least {SHORTEST}")) } else { Ok(span) }
 }
 
 fn socket(text: &str) -> Result<SocketAddr, String> {
-    // As Prometheus' exporters take it: a port alone is that port on all addresses.
-    // IPv6's takes IPv4 as well.
+    // As in Prometheus exporters, a bare port means all addresses. The IPv6 wildcard also accepts IPv4.
     let whole = match text.strip_prefix("localhost:") {
         Some(port) => format!("127.0.0.1:{port}"),
         None if text.starts_with(':') => format!("[::]{text}"),
         None => text.to_owned(),
     };
-    whole.parse().map_err(|_| "an address and a port are meant, such as 127.0.0.1:9799 or :9799".to_owned())
+    whole.parse().map_err(|_| "expected an address and a port, such as 127.0.0.1:9799 or :9799".to_owned())
 }
 
-/// `3.4`, not `3.4.23`: which patch it is, the plan says.
+/// Accepts `3.4` but not `3.4.23`, because the plan chooses the patch version.
 fn minor_line(text: &str) -> Result<Minor, String> {
     let minor = text.parse::<Minor>().ok().filter(|minor| minor.to_string() == text);
-    minor.ok_or_else(|| "a minor is meant, such as 3.4".to_owned())
+    minor.ok_or_else(|| "expected a minor version, such as 3.4".to_owned())
 }
 
-/// Which way back.
+/// Options that select the kind of rollback.
 #[derive(Debug, Args)]
 pub struct BackTo {
-    /// The version to go back to, where it is not clear by itself.
+    /// The version to roll back to, if it cannot be determined automatically.
     #[arg(long, value_name = "VERSION")]
     pub to: Option<Version>,
-    /// Put the rollback points of all members back: the writes since they were taken are lost.
+    /// Restore the rollback points of all members. Writes made since they were taken are lost.
     #[arg(long)]
     pub points: bool,
-    /// Give up a rollback by points, or a restore, that was cut off before any data was replaced.
+    /// Cancel a -points rollback or a restore that was interrupted before any data was replaced.
     #[arg(long, conflicts_with_all = ["points", "to"])]
     pub cancel: bool,
 }
@@ -212,19 +211,19 @@ pub struct StatusArgs {
 
 #[derive(Debug, Args)]
 pub struct DriftArgs {
-    /// Write Markdown, with declared and found side by side in a table.
+    /// Produce Markdown, with a table of declared and observed values.
     #[arg(long, conflicts_with = "json")]
     pub markdown: bool,
-    /// Go on looking, each time after this span, such as 15m, until SIGTERM.
-    #[arg(long, value_name = "SPAN", value_parser = schedule, conflicts_with_all = ["markdown", "junit"])]
+    /// Repeat the check at this interval, such as 15m, until SIGTERM.
+    #[arg(long, value_name = "DURATION", value_parser = schedule, conflicts_with_all = ["markdown", "junit"])]
     pub every: Option<Span>,
-    /// Serve /metrics, /healthz and a page on this address, such as 127.0.0.1:9799.
+    /// Serve /metrics, /healthz and a status page on this address, such as 127.0.0.1:9799.
     #[arg(long, value_name = "ADDRESS:PORT", value_parser = socket, requires = "every")]
     pub listen: Option<SocketAddr>,
     /// Also write a JUnit report to this file, for CI.
     #[arg(long, value_name = "FILE")]
     pub junit: Option<PathBuf>,
-    /// Also write metrics to this file, for a node exporter's textfile folder. Its name ends in .prom there.
+    /// Also write metrics to this file, for the node exporter's textfile collector, which requires a .prom suffix.
     #[arg(long, value_name = "FILE")]
     pub prometheus: Option<PathBuf>,
     #[command(flatten)]
@@ -235,52 +234,52 @@ pub struct DriftArgs {
 
 #[derive(Debug, Args)]
 pub struct ImportArgs {
-    /// Hosts of the cluster, as ssh reaches them: NAME=USER@ADDRESS:PORT, of which only ADDRESS is needed; or an endpoint,
-    /// http://ADDRESS:2379. One is enough where the others are reached by the addresses of their peer URLs.
+    /// SSH destinations as NAME=USER@ADDRESS:PORT (only ADDRESS is required), or endpoints as http://ADDRESS:2379. One
+    /// host is enough if the others are reachable at the addresses in their peer URLs.
     #[arg(value_name = "HOST")]
     pub hosts: Vec<Target>,
-    /// The file to write; `-` for standard output. One that is there is never written over; a folder that is not there is made.
+    /// The file to write, or `-` for standard output. Creates missing directories, and never overwrites a file.
     #[arg(long, value_name = "FILE", default_value = "cluster.hcl")]
     pub out: PathBuf,
-    /// What to call the cluster.
+    /// The name of the cluster in the generated spec.
     #[arg(long, value_name = "NAME", default_value = "etcd")]
     pub name: ClusterName,
-    /// The systemd unit of the members. Where it is not there, the one that runs an etcd is found.
+    /// The systemd unit of the members. If it does not exist, the unit that runs etcd is detected.
     #[arg(long, value_name = "UNIT", default_value = "etcd.service")]
     pub unit: String,
-    /// The account that ssh logs in as, where a host does not say another.
+    /// The SSH user for hosts that do not specify one.
     #[arg(long, value_name = "USER", conflicts_with = "local")]
     pub user: Option<String>,
-    /// Commands on the hosts go through `sudo -n`.
+    /// Run commands on the hosts with `sudo -n`.
     #[arg(long, conflicts_with = "local")]
     pub sudo: bool,
-    /// Instead of ~/.ssh/config.
+    /// The SSH configuration file to use instead of ~/.ssh/config.
     #[arg(long, value_name = "FILE", conflicts_with = "local")]
     pub ssh_config: Option<PathBuf>,
-    /// The key that ssh uses.
+    /// The SSH private key to use.
     #[arg(long, value_name = "FILE", conflicts_with = "local")]
     pub identity: Option<PathBuf>,
-    /// Look at this machine, without ssh.
+    /// Import from this machine, without SSH.
     #[arg(long, conflicts_with = "hosts")]
     pub local: bool,
-    /// The folder below which quorate runs the members as plain processes: on this machine, where no host is named. Of hosts it
-    /// is found by itself.
-    #[arg(long, value_name = "FOLDER", conflicts_with = "unit")]
+    /// The directory in which quorate runs the members as plain processes. Refers to this machine if no host is given.
+    /// On remote hosts it is detected automatically.
+    #[arg(long, value_name = "DIR", conflicts_with = "unit")]
     pub process: Option<PathBuf>,
-    /// A user of etcd's own authentication with the role root, where that is on. The password is taken from the environment:
+    /// An etcd user with the root role, if authentication is enabled. The password is read from
     /// QUORATE_VAR_etcd_password.
     #[arg(long, value_name = "NAME")]
     pub etcd_user: Option<String>,
-    /// The certificate by which members are asked, a path on their hosts, where their own are not for that.
+    /// The path of a client certificate on the hosts, if the members' own certificates cannot be used as one.
     #[arg(long, value_name = "PATH", requires = "client_key")]
     pub client_cert: Option<String>,
-    /// Its key.
+    /// The path of the client certificate's key on the hosts.
     #[arg(long, value_name = "PATH", requires = "client_cert")]
     pub client_key: Option<String>,
-    /// What the members' own certificates are signed by, where it is not their `trusted-ca-file`.
+    /// The CA that signed the members' certificates, if it differs from their `trusted-ca-file`.
     #[arg(long, value_name = "PATH")]
     pub client_ca: Option<String>,
-    /// Where releases come from, written into the spec: a URL with ${version} and ${arch} in it.
+    /// The release URL to write into the spec, with ${version} and ${arch} placeholders.
     #[arg(long, value_name = "URL")]
     pub release: Option<String>,
     #[command(flatten)]
@@ -292,16 +291,16 @@ const MAX_REVISION_BUMP: u64 = 1_000_000_000_000_000;
 
 #[derive(Debug, Args)]
 pub struct RestoreArgs {
-    /// The id of a backup, the path of its folder, or a file from `etcdctl snapshot save`.
+    /// A backup ID, a backup directory, or a file from `etcdctl snapshot save`.
     #[arg(value_name = "BACKUP")]
     pub backup: String,
     /// Raise the revision by N and mark earlier revisions compacted, so that watchers reload. Recommended for Kubernetes.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=MAX_REVISION_BUMP))]
     pub bump_revision: Option<u64>,
-    /// Begin again from the start, whatever an earlier restore or rollback left. Its data is moved aside as well.
+    /// Start from scratch, ignoring an earlier restore or rollback. Its data is also moved aside.
     #[arg(long)]
     pub anew: bool,
-    /// Do not ask.
+    /// Do not ask for confirmation.
     #[arg(long)]
     pub auto_approve: bool,
     /// Show the plan in full, and report every operation of the run.
@@ -317,7 +316,7 @@ pub struct RestoreArgs {
 pub struct RollbackArgs {
     #[command(flatten)]
     pub back: BackTo,
-    /// Do not ask.
+    /// Do not ask for confirmation.
     #[arg(long)]
     pub auto_approve: bool,
     /// Show the plan in full, and report every operation of the run.
@@ -331,10 +330,10 @@ pub struct RollbackArgs {
 
 #[derive(Debug, Args)]
 pub struct ShowArgs {
-    /// A plan that `plan -out` saved.
+    /// A plan saved by `plan -out`.
     #[arg(value_name = "FILE")]
     pub file: PathBuf,
-    /// Write GitHub Markdown, for a pull request.
+    /// Produce GitHub Markdown, for a pull request.
     #[arg(long, conflicts_with = "json")]
     pub markdown: bool,
     /// Also show gates, timeouts, digests, sources and passed checks.
@@ -346,10 +345,10 @@ pub struct ShowArgs {
 
 #[derive(Debug, Args)]
 pub struct GraphArgs {
-    /// A plan that `plan -out` saved. Without it: what would be planned now.
+    /// A plan saved by `plan -out`. By default, a new plan is created.
     #[arg(value_name = "FILE", conflicts_with_all = ["cluster", "var", "var_file"])]
     pub file: Option<PathBuf>,
-    /// Write Graphviz DOT; Mermaid otherwise.
+    /// Produce Graphviz DOT instead of Mermaid.
     #[arg(long)]
     pub dot: bool,
     #[command(flatten)]
@@ -366,24 +365,24 @@ pub struct ValidateArgs {
 
 #[derive(Debug, Args)]
 pub struct FmtArgs {
-    /// Write nothing; end with 3 where a file is not formatted.
+    /// Check formatting without writing files. Exits with 3 if a file is not formatted.
     #[arg(long)]
     pub check: bool,
-    /// Show what changes.
+    /// Display diffs of formatting changes.
     #[arg(long)]
     pub diff: bool,
-    /// Folders with all that is below them.
+    /// Also process files in subdirectories.
     #[arg(long)]
     pub recursive: bool,
-    /// With -write=false: write nothing, as -check does, and end with 0.
+    /// Set -write=false to leave files unchanged. Unlike -check, this exits with 0.
     #[arg(long, value_name = "BOOL", default_value_t = true, action = clap::ArgAction::Set)]
     #[arg(num_args = 0..=1, require_equals = true, default_missing_value = "true", hide_default_value = true, hide_possible_values = true)]
     pub write: bool,
-    /// With -list=false: do not name the files that change.
+    /// Set -list=false to omit the names of files whose formatting differs.
     #[arg(long, value_name = "BOOL", default_value_t = true, action = clap::ArgAction::Set)]
     #[arg(num_args = 0..=1, require_equals = true, default_missing_value = "true", hide_default_value = true, hide_possible_values = true)]
     pub list: bool,
-    /// Files and folders; `-` is standard input. The current folder when none is named.
+    /// Files or directories to format, or `-` for standard input. Defaults to the current directory.
     #[arg(value_name = "FILE")]
     pub paths: Vec<PathBuf>,
 }
@@ -401,15 +400,15 @@ pub struct BackupArgs {
 
 #[derive(Debug, Subcommand)]
 pub enum BackupCommand {
-    /// List the backups that are kept.
+    /// List stored backups.
     List(RecordsArgs),
-    /// Read the files of a backup again, and compare them with what was written.
+    /// Verify a backup's files against their recorded checksums.
     Verify(BackupVerifyArgs),
-    /// Remove the oldest backups, as the spec says.
+    /// Remove the oldest backups, according to the spec's retention settings.
     Prune(BackupPruneArgs),
 }
 
-/// Of commands that look at what is kept.
+/// Options of the commands that list stored records.
 #[derive(Debug, Args)]
 pub struct RecordsArgs {
     #[command(flatten)]
@@ -420,7 +419,7 @@ pub struct RecordsArgs {
 
 #[derive(Debug, Args)]
 pub struct BackupVerifyArgs {
-    /// The id of a backup, `all`, the path of a backup's folder, or a file from `etcdctl snapshot save`.
+    /// A backup ID, `all`, a backup directory, or a file from `etcdctl snapshot save`.
     #[arg(value_name = "ID")]
     pub id: String,
     #[command(flatten)]
@@ -431,7 +430,7 @@ pub struct BackupVerifyArgs {
 
 #[derive(Debug, Args)]
 pub struct BackupPruneArgs {
-    /// Show what would be removed, and remove nothing.
+    /// Show what would be removed, without removing it.
     #[arg(long)]
     pub dry_run: bool,
     #[command(flatten)]
@@ -453,13 +452,13 @@ pub struct RunsArgs {
 
 #[derive(Debug, Subcommand)]
 pub enum RunsCommand {
-    /// Tell one run, step by step.
+    /// Show the steps of one run.
     Show(RunsShowArgs),
 }
 
 #[derive(Debug, Args)]
 pub struct RunsShowArgs {
-    /// The id of a run; the newest when none is named.
+    /// The run ID. Defaults to the latest run.
     #[arg(value_name = "ID")]
     pub id: Option<String>,
     #[command(flatten)]
@@ -470,10 +469,10 @@ pub struct RunsShowArgs {
 
 #[derive(Debug, Args)]
 pub struct ReportArgs {
-    /// The id of a run; the newest when none is named.
+    /// The run ID. Defaults to the latest run.
     #[arg(value_name = "ID")]
     pub id: Option<String>,
-    /// Where to; report.html in the folder of the run otherwise, - is standard output.
+    /// The file to write, or `-` for standard output. Defaults to report.html in the run's directory.
     #[arg(long, value_name = "FILE")]
     pub out: Option<PathBuf>,
     #[command(flatten)]
@@ -484,13 +483,13 @@ pub struct ReportArgs {
 
 #[derive(Debug, Args)]
 pub struct CleanArgs {
-    /// Also what a rollback of the last upgrade would need.
+    /// Also remove the files needed to roll back the last upgrade.
     #[arg(long)]
     pub all: bool,
-    /// Show what would be removed, and remove nothing.
+    /// Show what would be removed, without removing it.
     #[arg(long)]
     pub dry_run: bool,
-    /// Do not ask.
+    /// Do not ask for confirmation.
     #[arg(long)]
     pub auto_approve: bool,
     #[command(flatten)]
@@ -501,7 +500,7 @@ pub struct CleanArgs {
 
 #[derive(Debug, Args)]
 pub struct UnlockArgs {
-    /// Do not ask.
+    /// Do not ask for confirmation.
     #[arg(long)]
     pub force: bool,
     #[command(flatten)]
@@ -512,11 +511,13 @@ pub struct UnlockArgs {
 
 #[derive(Debug, Args)]
 pub struct ExplainArgs {
-    /// Such as one-leader, leftover-v2-entries-3.6, 3.5-3.6 for a rung, or an option of etcd: enable-v2, --enable-v2, ETCD_ENABLE_V2. Without it: all names.
+    /// The name to explain, such as one-leader, leftover-v2-entries-3.6, a rung (3.5-3.6) or an etcd option (enable-v2,
+    /// --enable-v2, ETCD_ENABLE_V2). By default, lists all names.
     #[arg(value_name = "NAME", allow_hyphen_values = true)]
     pub name: Option<String>,
-    /// A folder with knowledge of your own, as `modules` in a spec names it. Else that of the spec in the current folder counts.
-    #[arg(long, value_name = "FOLDER")]
+    /// A directory of custom knowledge, like `modules` in a spec. Defaults to that of the spec in the current
+    /// directory.
+    #[arg(long, value_name = "DIR")]
     pub modules: Option<PathBuf>,
     #[command(flatten)]
     pub json: Json,
@@ -524,7 +525,7 @@ pub struct ExplainArgs {
 
 #[derive(Debug, Args)]
 pub struct CompletionArgs {
-    /// The shell that completes.
+    /// The shell to generate completions for.
     #[arg(value_name = "bash|zsh|fish")]
     pub shell: Shell,
 }
@@ -538,11 +539,11 @@ pub enum Shell {
 
 #[derive(Debug, Args)]
 pub struct ManArgs {
-    /// The command, such as plan, or backup list. Without it: quorate itself.
+    /// The command, such as plan or backup list. Defaults to the page for quorate itself.
     #[arg(value_name = "COMMAND", num_args = 0..=2, conflicts_with = "out")]
     pub command: Vec<String>,
-    /// Write the pages of all commands into this folder, which is made where it is not there.
-    #[arg(long, value_name = "FOLDER")]
+    /// Write the pages of all commands to this directory, creating it if needed.
+    #[arg(long, value_name = "DIR")]
     pub out: Option<PathBuf>,
 }
 
@@ -552,11 +553,11 @@ pub struct VersionArgs {
     pub json: Json,
 }
 
-/// A command line that was understood.
+/// A parsed command line.
 pub struct Parsed {
     pub global: Global,
     pub command: Command,
-    /// `-var` and `-var-file` in the order in which they were written.
+    /// `-var` and `-var-file` options, in command-line order.
     pub inputs: Vec<VariableInput>,
 }
 
@@ -604,7 +605,7 @@ impl Parsed {
     }
 }
 
-/// The definition of the command line, with examples at the end of each command's help.
+/// Returns the clap definition, with examples at the end of each command's help.
 #[must_use]
 pub fn command() -> clap::Command {
     with_examples(Line::command(), "")
@@ -614,9 +615,9 @@ fn with_examples(command: clap::Command, path: &str) -> clap::Command {
     let inner: Vec<String> = command.get_subcommands().map(|inner| inner.get_name().to_owned()).collect();
     let examples = examples::text(examples::of(path));
     let mut command = match path {
-        // Whoever has typed nothing but the name is looking for a command.
+        // A user who runs plain `quorate` wants the list of commands, so keep the rest short.
         "" => command
-            .after_help(format!("{examples}\n\nExit codes and environment: quorate help"))
+            .after_help(format!("{examples}\n\nRun `quorate help` for exit codes and environment variables."))
             .after_long_help(format!("{}\n{ENVIRONMENT}\n\n{examples}", exit_codes())),
         _ => command.after_help(examples),
     };
@@ -636,10 +637,11 @@ fn exit_codes() -> String {
     text
 }
 
-/// Switches that only `=false` changes.
+/// Boolean flags that default to true.
 const ON_BY_DEFAULT: [&str; 3] = ["input", "write", "list"];
 
-/// Switches may have a value, as in Terraform: `-auto-approve=true` is the switch, and with false it is not there.
+/// Normalizes Terraform-style boolean flags: `-auto-approve=true` becomes the plain flag, and `-auto-approve=false` is
+/// dropped.
 fn with_plain_switches(argv: &[OsString], command: &clap::Command) -> Vec<OsString> {
     let rest = argv.iter().position(|arg| arg == "--").unwrap_or(argv.len());
     let plain = argv[..rest].iter().filter_map(|arg| {
@@ -653,7 +655,7 @@ fn with_plain_switches(argv: &[OsString], command: &clap::Command) -> Vec<OsStri
     plain.chain(argv[rest..].iter().cloned()).collect()
 }
 
-/// What an option of this name does, in a command or in one below it.
+/// Finds the action of the named option in a command or its subcommands.
 fn action_of<'c>(name: &str, command: &'c clap::Command) -> Option<&'c clap::ArgAction> {
     let own = command.get_arguments().find(|arg| arg.get_long() == Some(name)).map(clap::Arg::get_action);
     own.or_else(|| command.get_subcommands().find_map(|inner| action_of(name, inner)))
@@ -672,7 +674,7 @@ pub fn parse(argv: &[OsString]) -> Result<Parsed, clap::Error> {
     Ok(Parsed { global: line.global, command: line.command, inputs })
 }
 
-/// The later wins, so the order among the two options matters.
+/// Later values take precedence, so the order across both options matters.
 fn inputs_in_order(matches: &ArgMatches) -> Vec<VariableInput> {
     let mut inputs: Vec<(usize, VariableInput)> = Vec::new();
     collect(matches, "var", &mut inputs, |text: &String| VariableInput::Value(text.clone()));
@@ -687,7 +689,7 @@ fn collect<T: Clone + Send + Sync + 'static>(
     inputs: &mut Vec<(usize, VariableInput)>,
     make: impl Fn(&T) -> VariableInput,
 ) {
-    // Commands without variables do not know these options.
+    // Commands without variables do not have these options.
     if !matches!(matches.try_contains_id(id), Ok(true)) || matches.value_source(id) != Some(ValueSource::CommandLine) {
         return;
     }

@@ -3,10 +3,10 @@
 use std::ffi::OsString;
 use std::os::unix::ffi::{OsStrExt as _, OsStringExt as _};
 
-/// Gives a second dash to each `-name` and `-name=value` of more than one letter, up to a `--`.
+/// Adds a second dash to each `-name` and `-name=value` before a `--`.
 ///
-/// Single letters (`-h`), negative numbers, a lone `-` and what has two dashes already stay as they are. Arguments
-/// need not be UTF-8.
+/// Single letters (`-h`), negative numbers, a lone `-` and options with two dashes are unchanged. Arguments need not be
+/// UTF-8.
 pub fn with_double_dashes(argv: Vec<OsString>) -> Vec<OsString> {
     let mut only_values = false;
     argv.into_iter()
@@ -23,7 +23,7 @@ pub fn with_double_dashes(argv: Vec<OsString>) -> Vec<OsString> {
         .collect()
 }
 
-/// What is said of a switch, as Go's flags take it: `-json=true`, `-auto-approve=0`.
+/// Parses a boolean flag with a value, as Go's flag package does: `-json=true`, `-auto-approve=0`.
 pub fn said_of_switch(arg: &[u8]) -> Option<(&str, bool)> {
     let (name, value) = std::str::from_utf8(arg).ok()?.strip_prefix("--")?.split_once('=')?;
     match value {

@@ -1,4 +1,4 @@
-//! `quorate backup`: takes one now and verifies it; or lists, verifies and prunes those that are kept.
+//! `quorate backup`: takes and verifies a backup, or lists, verifies and prunes stored ones.
 
 use std::path::Path;
 use std::sync::Mutex;
@@ -18,7 +18,7 @@ use crate::view::{
     json_line, prune_json, prune_text, unexpected_text, verified_json, verified_text,
 };
 
-/// Stands for every backup in `verify`.
+/// The ID that makes `verify` check every backup.
 pub(super) const ALL: &str = "all";
 
 pub fn run(context: &Context) -> Result<Exit, Failure> {
@@ -92,7 +92,7 @@ pub fn verify(args: &BackupVerifyArgs, context: &Context) -> Result<Exit, Failur
     Ok(if verified.iter().all(|one| one.problem.is_none()) { Exit::Success } else { Exit::Error })
 }
 
-/// A snapshot file or a backup's folder. This needs no spec.
+/// Verifies a snapshot file or a backup directory. This needs no spec.
 fn verify_path(path: &str) -> Result<Verified, Failure> {
     let (size, problem) = match super::runtime()?.block_on(open_path(Path::new(path))) {
         Ok(opened) => (opened.kept.manifest.size(), None),
@@ -114,8 +114,8 @@ fn verify_kept(args: &BackupVerifyArgs, context: &Context) -> Result<Vec<Verifie
     if chosen.is_empty() && broken.is_empty() && args.id != ALL {
         return Err(Failure::Ruled {
             rule: CommandRule::IdKnown,
-            message: format!("there is no backup {:?}", args.id),
-            todo: vec!["see which there are: `quorate backup list`; or pass the path of a snapshot file".to_owned()],
+            message: format!("backup {:?} does not exist", args.id),
+            todo: vec!["run `quorate backup list` to list the backups, or pass the path of a snapshot file".to_owned()],
         });
     }
     let mut verified = super::runtime()?.block_on(async {
@@ -126,7 +126,7 @@ fn verify_kept(args: &BackupVerifyArgs, context: &Context) -> Result<Vec<Verifie
         }
         verified
     });
-    // What cannot even be told of is as bad.
+    // A backup whose manifest cannot be read also fails verification.
     let as_bad = |one: BrokenBackup| Verified { id: one.id, size: crate::units::Bytes(0), problem: Some(one.why) };
     verified.extend(broken.into_iter().map(as_bad));
     Ok(verified)

@@ -1,4 +1,4 @@
-//! `quorate clean`: shows what was left on the hosts and here, asks, and removes what nobody needs.
+//! `quorate clean`: lists leftover files on the hosts and the controller, and removes the unneeded ones after approval.
 
 use super::approve;
 use super::args::CleanArgs;
@@ -14,10 +14,10 @@ use crate::view::{CleanReport, Left, clean_done_text, clean_json, clean_text, js
 pub fn run(args: &CleanArgs, context: &Context) -> Result<Exit, Failure> {
     if !args.auto_approve && !args.dry_run {
         let todo = [
-            "see what would be removed: `quorate clean -dry-run`",
-            "or approve it beforehand: `quorate clean -auto-approve`",
+            "preview what would be removed: `quorate clean -dry-run`",
+            "or skip approval: `quorate clean -auto-approve`",
         ];
-        approve::can_ask_for("clean needs somebody to approve what is removed", &todo, &context.screen)?;
+        approve::can_ask_for("clean requires approval to remove files", &todo, &context.screen)?;
     }
     let mut session = session::open(context)?;
     session::lock_for_task(context, &mut session, "clean")?;
@@ -39,8 +39,8 @@ async fn clean(args: &CleanArgs, context: &Context, session: &Session, cleaning:
     let nothing_to_do = cleaning.to_go().next().is_none();
     if !args.dry_run && !nothing_to_do {
         if !args.auto_approve {
-            let what = "Quorate will remove what \"goes\" above.";
-            approve::ask_whether("Do you want to remove it?", what, "clean", screen)?;
+            let what = "Quorate will remove the items marked \"remove\" above.";
+            approve::ask_whether("Do you want to remove them?", what, "clean", screen)?;
         }
         let cleaned = session.clean(cleaning).await.map_err(failure_of)?;
         report.removed = cleaned.gone.iter().map(|(place, path)| format!("{}: {path}", named(place))).collect();

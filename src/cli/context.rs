@@ -1,4 +1,4 @@
-//! What every command needs to know: where the spec is, what was given to it, and where to write.
+//! The context of a command: the spec's directory, its variable values, and where to print.
 
 use std::ffi::OsString;
 use std::path::PathBuf;
@@ -13,27 +13,27 @@ use crate::view::{
     verbose_plan_text,
 };
 
-/// A variable value of the command line, not looked into yet.
+/// An unparsed `-var` or `-var-file` option.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum VariableInput {
     /// `NAME=VALUE`, as written.
     Value(String),
     File(PathBuf),
-    /// A file that is a pipe, and what came through it or why nothing did.
+    /// A variable file that is a pipe, with its content or the read error.
     Piped(PathBuf, Result<Vec<u8>, String>),
 }
 
-/// What a command line gave to a spec.
+/// The variable and cluster options of a command line.
 #[derive(Debug, Clone, Default)]
 pub struct Given {
-    /// Of `-var`, `-var-file` and `-cluster`.
+    /// The `-var`, `-var-file` and `-cluster` arguments.
     pub words: Vec<String>,
-    /// Those whose values may be secret, without them.
+    /// The options whose values may be sensitive, without those values.
     pub untold: Vec<String>,
 }
 
 impl Given {
-    /// The values and files among the words, in their order.
+    /// Returns the `-var` and `-var-file` options, in order.
     pub fn inputs(&self) -> Vec<VariableInput> {
         let (mut inputs, mut words) = (Vec::new(), self.words.iter());
         while let Some(word) = words.next() {
@@ -46,12 +46,12 @@ impl Given {
     }
 }
 
-/// What was asked for, for commands that read the spec.
+/// The inputs of a command that reads the spec.
 #[derive(Clone)]
 pub struct Context {
-    /// Where the spec is. Absolute.
+    /// The absolute path of the spec's directory.
     pub dir: PathBuf,
-    /// `-var` and `-var-file`, in order: the later wins.
+    /// `-var` and `-var-file` options, in order. Later ones take precedence.
     pub inputs: Vec<VariableInput>,
     /// The environment, for `QUORATE_VAR_name`.
     pub environment: Vec<(String, String)>,
@@ -59,7 +59,7 @@ pub struct Context {
     pub cluster: Option<String>,
     /// `-chdir`, as written.
     pub chdir: Option<PathBuf>,
-    /// What was given when the plan that is applied was saved.
+    /// The options with which the plan being applied was saved.
     pub saved_with: Given,
     pub screen: Screen,
 }
@@ -67,9 +67,9 @@ pub struct Context {
 impl Context {
     pub fn new(declared: &Declared, parsed: &Parsed, screen: Screen) -> Result<Self, Failure> {
         let dir = std::env::current_dir().map_err(|error| {
-            Failure::ruled(CommandRule::FileUsable, format!("the current folder cannot be read: {error}"))
+            Failure::ruled(CommandRule::FileUsable, format!("cannot read the current directory: {error}"))
         })?;
-        // A command may look at the values several times, and a pipe gives them once.
+        // A command may read the values several times, but a pipe can be read only once.
         let read = |input: &VariableInput| match input {
             VariableInput::File(path) => read_pipe(path).map(|text| VariableInput::Piped(path.clone(), text)),
             VariableInput::Value(_) | VariableInput::Piped(..) => None,
@@ -88,7 +88,7 @@ impl Context {
     }
 }
 
-/// Of this process. A name or value that is not text cannot be a variable's.
+/// Returns the process environment. Entries that are not UTF-8 cannot be variables, and are skipped.
 pub fn environment() -> Vec<(String, String)> {
     let text = |(name, value): (std::ffi::OsString, std::ffi::OsString)| {
         Some((name.into_string().ok()?, value.into_string().ok()?))
@@ -102,7 +102,7 @@ pub enum Format {
     Json,
 }
 
-/// Where a command writes, and what can be shown there.
+/// A command's output streams and their capabilities.
 #[derive(Clone)]
 pub struct Screen {
     pub out: Output,
@@ -110,7 +110,7 @@ pub struct Screen {
     pub err: Output,
     pub err_terminal: Terminal,
     pub format: Format,
-    /// Whether questions may be asked, as far as the command line says.
+    /// Whether the command line allows prompts.
     pub input: bool,
     /// `-verbose`.
     pub verbose: bool,
@@ -125,7 +125,8 @@ impl Screen {
         }
     }
 
-    /// For a line that cannot be read as a whole: what it says of the screen is as good as ever. It has two dashes.
+    /// Builds a screen from the `--no-color` and `--json` of a command line that cannot be parsed. `argv` must already
+    /// have double dashes.
     pub fn of_line(argv: &[OsString]) -> Self {
         let says = |option: &str| argv.iter().skip(1).take_while(|word| *word != "--").any(|word| *word == option);
         Self::new(says("--no-color"), says("--json"))
@@ -157,9 +158,9 @@ impl Screen {
         });
     }
 
-    /// What tells of a run, or of a task without a plan.
+    /// Returns the progress reporter for a run, or for a task without a plan.
     pub fn reporter(&self, plan: Option<(&Plan, crate::view::Again)>) -> Reporter {
-        // Log lines between lines that are drawn over would tear both.
+        // Log lines would corrupt a display that is redrawn in place.
         let is_logging = std::env::var_os(super::logging::VARIABLE).is_some_and(|value| !value.is_empty());
         let face = match (self.format, self.terminal.kind) {
             (Format::Json, _) => Face::Json,

@@ -1,4 +1,4 @@
-//! `quorate drift`: what is not as it is declared, or not well; once, or on a schedule.
+//! `quorate drift`: reports drift and health problems, once or on a schedule.
 
 use std::path::Path;
 use std::time::Instant;
@@ -30,9 +30,10 @@ pub fn run(args: &DriftArgs, context: &Context) -> Result<Exit, Failure> {
 
 fn once(args: &DriftArgs, context: &Context) -> Result<Exit, Failure> {
     let began = Instant::now();
-    // Also of a spec that does not hold, and of a look that failed: what the last one wrote would go on to say that all is well.
+    // Write the files for an invalid spec or a failed check too. Otherwise the previous files would still report a
+    // healthy cluster.
     let session = session::open(context).or_else(|failure| {
-        // As far as it can be told: the alerts go by it.
+        // Best effort: alerts are keyed by the cluster name.
         let declared = cluster_names(&context.dir);
         let only = Some(declared.as_slice()).filter(|names| names.len() == 1).and_then(|names| names.first());
         let cluster = context.cluster.as_ref().or(only).map_or("", String::as_str);
@@ -64,7 +65,7 @@ fn once(args: &DriftArgs, context: &Context) -> Result<Exit, Failure> {
     Ok(if drift.is_none() { Exit::Success } else { Exit::Found })
 }
 
-/// The files of a look that could not be taken.
+/// Writes the metrics and JUnit files for a failed check.
 fn write_failed(args: &DriftArgs, cluster: &str, began: Instant, failure: &Failure) -> Result<(), Failure> {
     let now = OffsetDateTime::now_utc();
     if let Some(path) = &args.prometheus {
@@ -76,8 +77,7 @@ fn write_failed(args: &DriftArgs, cluster: &str, began: Instant, failure: &Failu
     Ok(())
 }
 
-/// Looks until it is told to end. A spec that does not hold at the start is an error; one that is broken later is a look
-/// that failed.
+/// Checks on a schedule until a signal arrives. An invalid spec is an error at startup, and a failed check after that.
 fn go_on(args: &DriftArgs, every: Span, context: &Context) -> Result<Exit, Failure> {
     session::open(context)?;
     let options = watch::Options { every, listen: args.listen };
@@ -90,7 +90,7 @@ fn go_on(args: &DriftArgs, every: Span, context: &Context) -> Result<Exit, Failu
     Ok(Exit::Success)
 }
 
-/// The spec is read anew each time: it may have been changed.
+/// Runs one check. The spec is reloaded each time, because it may have changed.
 async fn look(context: &Context) -> Look {
     let session = match session::open(context) {
         Ok(session) => session,
@@ -130,7 +130,7 @@ fn tell(args: &DriftArgs, context: &Context, last: &Last, problems: &[Trouble]) 
 fn write(path: &Path, text: &str) -> Result<(), Failure> {
     atomic_file::write(path, text.as_bytes(), Kind::Public).map_err(|why| Failure::Ruled {
         rule: CommandRule::FileUsable,
-        message: format!("{}: cannot be written: {why}", path.display()),
-        todo: vec!["name a file in a folder that can be written to".to_owned()],
+        message: format!("cannot write {}: {why}", path.display()),
+        todo: vec!["choose a file in a writable directory".to_owned()],
     })
 }

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-/// A line as it would be typed, and what it does.
+/// An example command line and its description.
 pub struct Example {
     pub line: &'static str,
     pub what: &'static str,
@@ -12,188 +12,200 @@ const fn example(line: &'static str, what: &'static str) -> Example {
     Example { line, what }
 }
 
-/// By the path of the command: `backup list`; empty for quorate itself.
+/// Keyed by command path, such as `backup list`. The empty path is quorate itself.
 const EXAMPLES: &[(&str, &[Example])] = &[
     (
         "",
         &[
-            example("quorate import -user=deploy -sudo 10.0.0.11", "write the first spec of a cluster that is there"),
-            example("quorate plan", "see what would be done"),
-            example("quorate apply", "see it, and do it after a yes"),
-            example("quorate explain one-leader", "what a name in a plan or a refusal stands for"),
+            example("quorate import -user=deploy -sudo 10.0.0.11", "Generate a spec from an existing cluster."),
+            example("quorate plan", "Preview the changes."),
+            example("quorate apply", "Review the changes, and apply them after approval."),
+            example("quorate explain one-leader", "Explain a name from a plan or an error."),
         ],
     ),
     (
         "plan",
         &[
-            example("quorate plan", "see what would be done"),
-            example("quorate plan -out=prod.plan", "save it, to be applied exactly as it is"),
-            example("quorate plan -var etcd_version=3.5.33 -until=3.4", "another version, and no further than 3.4"),
-            example("quorate plan -detailed-exitcode -json", "in CI: ends with 2 where there are changes"),
-            example("quorate plan -rollback", "see the way back"),
+            example("quorate plan", "Preview the changes."),
+            example("quorate plan -out=prod.plan", "Save the plan to apply it later."),
+            example("quorate plan -var etcd_version=3.5.33 -until=3.4", "Override the version, and stop at 3.4."),
+            example("quorate plan -detailed-exitcode -json", "In CI: exit with 2 if there are changes."),
+            example("quorate plan -rollback", "Preview a rollback."),
         ],
     ),
     (
         "apply",
         &[
-            example("quorate apply", "plan, ask, and do it; after an interruption, go on"),
-            example("quorate apply prod.plan", "do what a saved plan says, without asking"),
-            example("quorate apply -auto-approve -json", "in a pipeline: do not ask, one event a line"),
-            example("quorate apply -until=3.4", "stop after the rung to 3.4"),
+            example("quorate apply", "Plan and apply after approval, or resume an interrupted run."),
+            example("quorate apply prod.plan", "Apply a saved plan without asking for approval."),
+            example("quorate apply -auto-approve -json", "In a pipeline: skip approval, and print one event per line."),
+            example("quorate apply -until=3.4", "Stop at 3.4."),
         ],
     ),
     (
         "status",
         &[
-            example("quorate status", "what is there right now; ends with 2 where something is not well"),
-            example("quorate status -json", "the same for a script"),
+            example("quorate status", "Show the current status. Exits with 2 if the cluster is unhealthy."),
+            example("quorate status -json", "Show the status as JSON."),
         ],
     ),
     (
         "drift",
         &[
-            example("quorate drift", "look once; ends with 2 where something is not as declared"),
-            example("quorate drift -markdown >> \"$GITHUB_STEP_SUMMARY\"", "a table for the page of a CI run"),
-            example("quorate drift -every=15m -listen=127.0.0.1:9799", "go on looking, and serve /metrics"),
+            example("quorate drift", "Check once. Exits with 2 if there is drift."),
+            example("quorate drift -markdown >> \"$GITHUB_STEP_SUMMARY\"", "Add a table to the summary of a CI run."),
+            example("quorate drift -every=15m -listen=127.0.0.1:9799", "Check every 15 minutes, and serve /metrics."),
             example(
                 "quorate drift -prometheus=/var/lib/node_exporter/quorate.prom",
-                "metrics for a node exporter's textfile folder",
+                "Write metrics for the node exporter's textfile collector.",
             ),
         ],
     ),
     (
         "import",
         &[
-            example("quorate import -user=deploy -sudo 10.0.0.11", "one host is enough where peers are reached"),
-            example("quorate import m1=10.0.0.11 m2=10.0.0.12 m3=admin@10.0.0.13:2222", "each host by itself"),
-            example("quorate import -local -name=prod -out=prod.hcl", "the member on this machine"),
+            example("quorate import -user=deploy -sudo 10.0.0.11", "Import through one host, and discover its peers."),
+            example("quorate import m1=10.0.0.11 m2=10.0.0.12 m3=admin@10.0.0.13:2222", "List each host explicitly."),
+            example("quorate import -local -name=prod -out=prod.hcl", "Import the member on this machine."),
         ],
     ),
     (
         "rollback",
         &[
-            example("quorate rollback", "go back to the version that was there before"),
-            example("quorate rollback -points", "put all rollback points back; writes since are lost"),
+            example("quorate rollback", "Roll back to the previous version."),
+            example("quorate rollback -points", "Restore all rollback points. Later writes are lost."),
         ],
     ),
     (
         "show",
         &[
-            example("quorate show prod.plan", "read a saved plan again"),
-            example("quorate show -markdown prod.plan", "the same for a pull request"),
+            example("quorate show prod.plan", "Show a saved plan."),
+            example("quorate show -markdown prod.plan", "Format a saved plan for a pull request."),
         ],
     ),
     (
         "graph",
         &[
-            example("quorate graph prod.plan", "a Mermaid diagram of a saved plan"),
-            example("quorate graph -dot prod.plan | dot -Tsvg -o plan.svg", "a picture by Graphviz"),
+            example("quorate graph prod.plan", "Generate a Mermaid diagram of a saved plan."),
+            example("quorate graph -dot prod.plan | dot -Tsvg -o plan.svg", "Render an image with Graphviz."),
         ],
     ),
     (
         "validate",
         &[
-            example("quorate validate", "check the spec of the current folder"),
-            example("quorate -chdir=prod validate -json", "another folder, for an editor or CI"),
+            example("quorate validate", "Validate the spec in the current directory."),
+            example("quorate -chdir=prod validate -json", "Validate another directory, with JSON for an editor or CI."),
         ],
     ),
     (
         "fmt",
         &[
-            example("quorate fmt", "bring the specs of the current folder into form"),
-            example("quorate fmt -check -diff -recursive", "in CI: ends with 3 where a file is not formatted"),
-            example("quorate fmt -", "from standard input to standard output"),
+            example("quorate fmt", "Format the spec files in the current directory."),
+            example("quorate fmt -check -diff -recursive", "In CI: exit with 3 if a file is not formatted."),
+            example("quorate fmt -", "Format standard input to standard output."),
         ],
     ),
     (
         "backup",
         &[
-            example("quorate backup", "take one now, and verify it"),
-            example("quorate backup verify all", "read all that are kept again, and compare"),
+            example("quorate backup", "Take a backup and verify it."),
+            example("quorate backup verify all", "Verify all stored backups."),
         ],
     ),
-    ("backup list", &[example("quorate backup list", "what is kept, and why it stays")]),
+    ("backup list", &[example("quorate backup list", "List the stored backups, and why each is kept.")]),
     (
         "backup verify",
         &[
-            example("quorate backup verify all", "read all again, and compare"),
-            example("quorate backup verify 20260131T101500Z-1f0a -json", "one of them, for a script"),
-            example("quorate backup verify /var/backups/etcd.db", "a file from `etcdctl snapshot save`"),
+            example("quorate backup verify all", "Verify all stored backups."),
+            example("quorate backup verify 20260131T101500Z-1f0a -json", "Verify one backup, with JSON output."),
+            example("quorate backup verify /var/backups/etcd.db", "Verify a file from `etcdctl snapshot save`."),
         ],
     ),
     (
         "backup prune",
         &[
-            example("quorate backup prune -dry-run", "what would be removed"),
-            example("quorate backup prune", "remove the oldest, as the spec says"),
+            example("quorate backup prune -dry-run", "Preview what would be removed."),
+            example("quorate backup prune", "Remove the oldest backups."),
         ],
     ),
     (
         "restore",
         &[
-            example("quorate restore 20260131T101500Z-1f0a", "by the id that `backup list` shows"),
-            example("quorate restore /mnt/usb/20260131T101500Z-1f0a", "a backup that was copied here"),
-            example("quorate restore -bump-revision=1000000000 etcd.db", "a snapshot file of a Kubernetes cluster"),
+            example("quorate restore 20260131T101500Z-1f0a", "Restore a backup by its ID from `backup list`."),
+            example("quorate restore /mnt/usb/20260131T101500Z-1f0a", "Restore a backup from a directory."),
+            example(
+                "quorate restore -bump-revision=1000000000 etcd.db",
+                "Restore a snapshot file of a Kubernetes cluster.",
+            ),
         ],
     ),
     (
         "runs",
         &[
-            example("quorate runs", "what was done, when, by whom"),
-            example("quorate runs show 20260131T101500Z-1f0a", "one of them, step by step"),
+            example("quorate runs", "List what was run, when, and by whom."),
+            example("quorate runs show 20260131T101500Z-1f0a", "Show the steps of one run."),
         ],
     ),
-    ("runs show", &[example("quorate runs show 20260131T101500Z-1f0a", "by the id that `runs` shows")]),
+    ("runs show", &[example("quorate runs show 20260131T101500Z-1f0a", "Show a run by its ID from `runs`.")]),
     (
         "report",
         &[
-            example("quorate report", "of the newest run"),
-            example("quorate report 20260131T101500Z-1f0a -out=upgrade.html", "of another, to a file of yours"),
+            example("quorate report", "Write a report of the latest run."),
+            example(
+                "quorate report 20260131T101500Z-1f0a -out=upgrade.html",
+                "Write a report of a specific run to a file.",
+            ),
         ],
     ),
     (
         "clean",
         &[
-            example("quorate clean -dry-run", "what would be removed"),
-            example("quorate clean", "ask, and remove what nobody needs"),
+            example("quorate clean -dry-run", "Preview what would be removed."),
+            example("quorate clean", "Remove unneeded files after approval."),
         ],
     ),
-    ("unlock", &[example("quorate unlock", "see who held the lock, and take the record away after a yes")]),
+    ("unlock", &[example("quorate unlock", "Show who holds the lock, and remove it after confirmation.")]),
     (
         "explain",
         &[
-            example("quorate explain one-leader", "a rule"),
-            example("quorate explain 3.5-3.6", "all that is known of a rung"),
-            example("quorate explain enable-v2", "an option of etcd"),
-            example("quorate explain", "all names"),
+            example("quorate explain one-leader", "Explain a rule."),
+            example("quorate explain 3.5-3.6", "Explain a rung."),
+            example("quorate explain enable-v2", "Explain an etcd option."),
+            example("quorate explain", "List all names."),
         ],
     ),
     (
         "completion",
         &[
-            example("source <(quorate completion bash)", "for this bash"),
-            example("quorate completion bash > /etc/bash_completion.d/quorate", "for every bash, as root"),
-            example("quorate completion zsh > ~/.zfunc/_quorate", "where ~/.zfunc is in $fpath before compinit"),
-            example("quorate completion fish > ~/.config/fish/completions/quorate.fish", "for fish"),
+            example("source <(quorate completion bash)", "Enable completion in the current bash session."),
+            example(
+                "quorate completion bash > /etc/bash_completion.d/quorate",
+                "Install bash completion for all users, as root.",
+            ),
+            example(
+                "quorate completion zsh > ~/.zfunc/_quorate",
+                "Install zsh completion. Add ~/.zfunc to $fpath before compinit.",
+            ),
+            example("quorate completion fish > ~/.config/fish/completions/quorate.fish", "Install fish completion."),
         ],
     ),
     (
         "man",
         &[
-            example("quorate man plan | man -l -", "read one page"),
-            example("quorate man -out=/usr/local/share/man/man1", "install all, as root"),
+            example("quorate man plan | man -l -", "Read one page."),
+            example("quorate man -out=/usr/local/share/man/man1", "Install all pages, as root."),
         ],
     ),
-    ("version", &[example("quorate version -json", "for a script")]),
+    ("version", &[example("quorate version -json", "Show the version as JSON.")]),
 ];
 
-/// Of a command; none of one that has none.
+/// Returns the examples of a command, if it has any.
 #[must_use]
 pub fn of(path: &str) -> &'static [Example] {
     EXAMPLES.iter().find(|(known, _)| *known == path).map_or(&[], |(_, examples)| examples)
 }
 
-/// As the help shows them: the line, and below it what it does.
+/// Formats examples for the help: each command line, with its description below.
 pub fn text(examples: &[Example]) -> String {
     let mut text = "Examples:\n".to_owned();
     for example in examples {
@@ -208,7 +220,7 @@ mod tests {
     use crate::cli::args::{command, parse};
     use crate::cli::argv::with_double_dashes;
 
-    /// The words of quorate's part of a line: without what stands in front of it, and what a shell does with the result.
+    /// Extracts the quorate command from a shell line, without any prefix, pipe or redirection.
     fn words(line: &str) -> Vec<std::ffi::OsString> {
         let from = line.find("quorate").unwrap_or_else(|| panic!("no quorate in: {line}"));
         let words = line[from..].split_whitespace().take_while(|word| !["|", ">", ">>"].contains(word));
@@ -232,7 +244,7 @@ mod tests {
         }
         let mut seen = 0;
         check(&command(), "", &mut seen);
-        assert_eq!(seen, EXAMPLES.len(), "examples of a command that is not there");
+        assert_eq!(seen, EXAMPLES.len(), "there are examples for an unknown command");
     }
 
     #[test]

@@ -1,36 +1,33 @@
-//! How the program ends.
+//! Exit codes.
 
 use std::process::ExitCode;
 
 use crate::journal::Ending;
 
-/// What an exit code means, for the help, the manual pages and the documents.
+/// The meaning of an exit code, for the help, the manual pages and the documentation.
 pub struct Meaning {
     pub codes: &'static [u8],
     pub meaning: &'static str,
 }
 
-/// All codes with which quorate ends by itself.
+/// Every exit code that quorate returns.
 pub const MEANINGS: &[Meaning] = &[
-    Meaning {
-        codes: &[0],
-        meaning: "Done, or nothing to do. A run that stopped where `hold_before` says has done what was asked.",
-    },
+    Meaning { codes: &[0], meaning: "Success, or nothing to do. This includes a run that paused at `hold_before`." },
     Meaning {
         codes: &[1],
-        meaning: "An error: of the command line, the spec, the hosts; a refusal; a run that failed; an apply that was \
-                  not approved.",
+        meaning: "Error: an invalid command line or spec, a host problem, a refused plan, a failed run, or an apply that \
+             was not approved.",
     },
     Meaning {
         codes: &[2],
-        meaning: "`plan -detailed-exitcode`: there are changes. `drift`: there is some. `status`: something is not \
-                  well. `import`: a plan of the new spec does not say that there is nothing to do.",
+        meaning: "`plan -detailed-exitcode`: there are changes. `drift`: drift was found. `status`: the cluster is \
+             unhealthy. `import`: the generated spec does not produce an empty plan.",
     },
-    Meaning { codes: &[3], meaning: "Only with `fmt -check`: a file is not formatted." },
+    Meaning { codes: &[3], meaning: "`fmt -check`: a file is not formatted." },
     Meaning {
         codes: &[129, 130, 143],
-        meaning: "A run was stopped by SIGHUP, by Ctrl-C (SIGINT), by SIGTERM: at a safe place; or, by a second \
-                  signal, at once, and what it says then names any member that is down.",
+        meaning: "A run was interrupted by SIGHUP, SIGINT (Ctrl-C) or SIGTERM. The first signal stops it at a safe point. \
+             A second signal stops it immediately, and any member that is down is reported.",
     },
 ];
 
@@ -38,11 +35,11 @@ pub const MEANINGS: &[Meaning] = &[
 pub enum Exit {
     Success,
     Error,
-    /// Only of `plan -detailed-exitcode`.
+    /// `plan -detailed-exitcode` found changes.
     Changes,
-    /// Of `drift` and `status`: something is not as it is declared, or not well.
+    /// `drift` or `status` found drift or a health problem.
     Found,
-    /// Only of `fmt -check`.
+    /// `fmt -check` found an unformatted file.
     Unformatted,
     Interrupted(Signal),
 }
@@ -62,14 +59,14 @@ impl Exit {
             Self::Error => 1,
             Self::Changes | Self::Found => 2,
             Self::Unformatted => 3,
-            // 128 and the number of the signal, as shells say it.
+            // 128 plus the signal number, following the shell convention.
             Self::Interrupted(Signal::Hangup) => 129,
             Self::Interrupted(Signal::Interrupt) => 130,
             Self::Interrupted(Signal::Terminate) => 143,
         }
     }
 
-    /// Of a run. One that is held did what was asked.
+    /// Returns the exit status for a run's outcome. A paused run counts as a success.
     #[must_use]
     pub fn of(ending: &Ending) -> Self {
         match ending {
@@ -78,7 +75,7 @@ impl Exit {
             Ending::Interrupted { signal } => Self::Interrupted(match signal.trim_start_matches("SIG") {
                 "TERM" => Signal::Terminate,
                 "HUP" => Signal::Hangup,
-                // Ctrl-C is what stops a run by hand.
+                // Treat any other signal as Ctrl-C, the usual way to stop a run manually.
                 _ => Signal::Interrupt,
             }),
         }

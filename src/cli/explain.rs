@@ -1,4 +1,4 @@
-//! `quorate explain`: what a name in a plan, a refusal or a journal stands for.
+//! `quorate explain`: describes a name from a plan, an error or a journal.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -14,7 +14,7 @@ use crate::spec::{Inputs, did_you_mean, listed, load};
 use crate::units::{Minor, Version};
 use crate::view::{Explained, all_rules, explain_json, explain_text, json_line, names_json, names_text};
 
-/// Most names that are told where none is the one that was typed.
+/// The maximum number of suggestions for an unknown name.
 const MOST_NAMES: usize = 12;
 
 pub fn run(args: &ExplainArgs, screen: &Screen) -> Result<Exit, Failure> {
@@ -27,7 +27,7 @@ pub fn run(args: &ExplainArgs, screen: &Screen) -> Result<Exit, Failure> {
         });
         return Ok(Exit::Success);
     };
-    // Of one release: what is wrong with it, and then how one gets there.
+    // For a release, show its known defects first, then the rung that leads to it.
     let release = name.parse::<Version>().ok();
     let mut rungs: Vec<&str> =
         release.iter().flat_map(|release| knowledge.defects(release)).map(|defect| defect.fact.name.as_str()).collect();
@@ -47,13 +47,14 @@ pub fn run(args: &ExplainArgs, screen: &Screen) -> Result<Exit, Failure> {
     Ok(Exit::Success)
 }
 
-/// A plan names what the spec's own knowledge says: in the folder of the spec that is found. One that does not hold says nothing.
+/// Returns the custom knowledge directory of the spec in the current directory, because plans may use names from it. An
+/// invalid spec is ignored.
 fn modules_of_spec() -> Option<PathBuf> {
     let inputs = Inputs { env: environment(), ..Inputs::default() };
     load(Path::new("."), &inputs).ok()?.spec.settings.modules_dir
 }
 
-/// The rungs between two versions, up or down, in the order of the way up; of one version, the rung that leads to it.
+/// Returns the rungs between two versions, in ascending order. For a single version, returns the rung that leads to it.
 fn rungs_of<'a>(name: &str, knowledge: &'a Knowledge) -> Vec<&'a str> {
     let minor = |text: &str| text.parse::<Minor>().ok();
     let rungs = knowledge.rungs();
@@ -65,7 +66,7 @@ fn rungs_of<'a>(name: &str, knowledge: &'a Knowledge) -> Vec<&'a str> {
     between.map(|rung| rung.fact.name.as_str()).collect()
 }
 
-/// All that has this name, each as it is shown: a rule may have the name of the option that it is about.
+/// Renders everything with this name. A rule may share its name with the option that it checks.
 fn found(name: &str, knowledge: &Knowledge, show: impl FnMut(Explained<'_>) -> String) -> Vec<String> {
     let found = knowledge.explain(name);
     let rule = all_rules().find(|rule| rule.name == name).map(Explained::Rule);
@@ -76,7 +77,7 @@ fn found(name: &str, knowledge: &Knowledge, show: impl FnMut(Explained<'_>) -> S
     rule.into_iter().chain(fact).map(show).collect()
 }
 
-/// Every name that is explained, in order.
+/// Returns every name that can be explained, sorted.
 pub(super) fn names(modules: Option<&Path>) -> Result<Vec<String>, Failure> {
     let knowledge = knowledge_of(modules).map_err(failure_of)?;
     let names = all_rules().map(|rule| rule.name).chain(knowledge.names());
@@ -89,12 +90,13 @@ fn unknown(name: &str, knowledge: &Knowledge) -> Failure {
     let holding: BTreeSet<&str> =
         names().filter(|other| name.len() > 2 && other.contains(name)).take(MOST_NAMES).collect();
     let near = did_you_mean(name, names()).map(|near| format!("did you mean {near}?"));
-    let near = near
-        .or_else(|| (!holding.is_empty()).then(|| format!("names that hold it: {}", listed(holding.iter().copied()))));
+    let near = near.or_else(|| {
+        (!holding.is_empty()).then(|| format!("names that contain it: {}", listed(holding.iter().copied())))
+    });
     Failure::Ruled {
         rule: CommandRule::CommandLine,
-        message: format!("nothing here is called \"{name}\""),
-        todo: near.into_iter().chain(["`quorate explain` lists all names".to_owned()]).collect(),
+        message: format!("unknown name \"{name}\""),
+        todo: near.into_iter().chain(["run `quorate explain` to list all names".to_owned()]).collect(),
     }
 }
 
@@ -117,7 +119,7 @@ mod tests {
         }
     }
 
-    /// People paste an option as it stands on their member.
+    /// Users paste an option as it appears in their member's configuration.
     #[test]
     fn an_option_is_found_as_members_have_it() {
         let knowledge = Knowledge::embedded().unwrap();
@@ -135,7 +137,7 @@ mod tests {
         }
     }
 
-    /// All that stands in a plan, a refusal, a journal or an error under a name of its own.
+    /// Covers every name that can appear in a plan, a refusal, a journal or an error.
     #[test]
     fn all_names_are_explained_as_text_and_as_json() {
         let knowledge = knowledge_of(None).unwrap();
@@ -147,20 +149,20 @@ mod tests {
             let all = found(name, &knowledge, |explained| {
                 let text = explain_text(explained, Style::plain(100));
                 assert!(text.lines().count() > 1, "{name}: {text}");
-                // Held against its schema as it is written.
+                // `json_line` validates the output against its schema.
                 json_line(&explain_json(explained))
             });
-            assert!(!all.is_empty(), "{name} is listed and not explained");
+            assert!(!all.is_empty(), "{name} is listed but not explained");
         }
     }
 
-    /// What an error names can be asked for.
+    /// Every rule that an error names can be passed to `explain`.
     #[test]
     fn every_rule_of_a_spec_and_of_a_command_is_explained() {
         let of_specs = SpecRule::ALL.iter().map(|rule| rule.name());
         let of_service = WatchRule::ALL.iter().map(|rule| rule.name());
         for name in of_specs.chain(CommandRule::ALL.iter().map(|rule| rule.name())).chain(of_service) {
-            assert!(all_rules().any(|rule| rule.name == name), "{name} is explained nowhere");
+            assert!(all_rules().any(|rule| rule.name == name), "{name} is not explained");
         }
     }
 
@@ -168,7 +170,7 @@ mod tests {
     fn a_rule_has_one_name_and_a_name_one_rule() {
         let mut names = BTreeSet::new();
         for rule in all_rules() {
-            assert!(names.insert(rule.name), "{} twice", rule.name);
+            assert!(names.insert(rule.name), "{} is defined twice", rule.name);
             assert!(!rule.what.is_empty() && !rule.why.is_empty(), "{}", rule.name);
         }
     }

@@ -1,4 +1,4 @@
-//! Why a command could not do what was asked, and how that is shown.
+//! Command failures, and how they are printed.
 
 use super::context::{Format, Screen};
 use super::exit::Exit;
@@ -14,19 +14,19 @@ use crate::view::{
 use crate::watch::Trouble;
 
 pub enum Failure {
-    /// Something is wrong with the spec: errors, and warnings found on the way.
+    /// The spec is invalid. Contains its errors and warnings.
     Spec(Vec<miette::Report>),
     /// There is no safe plan.
     Refused { cluster: String, refusals: Vec<Refusal> },
-    /// A saved plan does not fit any more: each difference in a sentence.
+    /// A saved plan is stale. Each difference is one sentence.
     Stale {
         differences: Vec<String>,
-        /// The command, in backticks, that makes such a plan again.
+        /// The command that creates a new plan, in backticks.
         anew: String,
     },
-    /// Asked for in a way that cannot be answered.
+    /// The command line is invalid.
     Usage(String),
-    /// Anything else: what was seen, the rule that it is about, and what to do.
+    /// Any other error, with its rule, message and hints.
     Ruled { rule: CommandRule, message: String, todo: Vec<String> },
 }
 
@@ -39,7 +39,7 @@ impl Failure {
         Self::Ruled { rule, message: seen, todo: advice }
     }
 
-    /// With the commands that it advises given what this one was.
+    /// Adds the current command's options to the suggested commands.
     pub fn told_with(mut self, again: &Again) -> Self {
         let change = |advice: &mut String| *advice = again.told_in(advice);
         match &mut self {
@@ -53,18 +53,21 @@ impl Failure {
         self
     }
 
-    /// For a service, which goes on: of all that is wrong with a spec, the first.
+    /// Summarizes the failure for the drift service, which keeps running. For an invalid spec, only the first error is
+    /// kept.
     pub fn in_brief(&self) -> Trouble {
         let (rule, seen, todo) = match self {
             Self::Spec(reports) => {
                 let first = reports.first();
                 let rule = first.and_then(|report| report.code()).map(|rule| rule.to_string()).unwrap_or_default();
                 let what = first.map(ToString::to_string).unwrap_or_default();
-                let todo = "`quorate validate` shows where, and all else that is wrong with it".to_owned();
+                let todo = "run `quorate validate` to see all errors and their locations".to_owned();
                 return Trouble { rule, seen: format!("the spec is not valid: {what}"), todo: vec![todo] };
             }
-            // Neither comes of a look: it plans nothing.
-            Self::Refused { cluster, .. } => (CommandRule::StepDone, format!("refused for cluster {cluster}"), vec![]),
+            // A drift check makes no plan, so it produces neither of these.
+            Self::Refused { cluster, .. } => {
+                (CommandRule::StepDone, format!("the plan for cluster {cluster} was refused"), vec![])
+            }
             Self::Stale { differences, .. } => (CommandRule::SavedPlanHolds, differences.join("; "), vec![]),
             Self::Usage(message) => (CommandRule::CommandLine, message.clone(), advice(CommandRule::CommandLine, &[])),
             Self::Ruled { rule, message, todo } => (*rule, message.clone(), advice(*rule, todo)),
@@ -72,7 +75,7 @@ impl Failure {
         Trouble { rule: rule.name().to_owned(), seen, todo }
     }
 
-    /// Shows it: JSON where JSON was asked for, on standard output like any result; else text on standard error.
+    /// Prints the failure: as JSON on standard output if `-json` is set, and otherwise as text on standard error.
     pub fn show(&self, screen: &Screen) -> Exit {
         match screen.format {
             Format::Json => screen.out.write(&json_line(&self.json())),
@@ -109,7 +112,7 @@ impl Failure {
     }
 }
 
-/// Every error says what to do: its own advice, or else that of its rule.
+/// Returns the error's own hints, or the rule's default hint if there are none.
 fn advice(rule: CommandRule, own: &[String]) -> Vec<String> {
     if own.is_empty() { vec![rule.advice()] } else { own.to_vec() }
 }
@@ -140,7 +143,7 @@ impl From<PlanFileError> for Failure {
     }
 }
 
-/// Of the state alone, where no session was opened.
+/// For commands that use the state directory without opening a session.
 impl From<StateError> for Failure {
     fn from(error: StateError) -> Self {
         super::session::failure_of(error.into())

@@ -1,4 +1,4 @@
-//! `quorate fmt`: brings specs into the usual form.
+//! `quorate fmt`: reformats spec files in the standard style.
 
 use std::collections::BTreeSet;
 use std::io::Read as _;
@@ -14,17 +14,17 @@ use crate::session::CommandRule;
 use crate::units::{Bytes, has_extension};
 use crate::view::{changed_file_text, diff_text};
 
-/// No spec is as large.
+/// Far larger than any real spec.
 const LARGEST_FILE: Bytes = Bytes::mebi(16);
-/// Folders deeper than this are not looked into.
+/// The maximum directory depth for `-recursive`.
 const DEEPEST: usize = 32;
-/// Endings of the files that are formatted in a folder.
+/// The extensions of the files to format in a directory.
 const ENDINGS: [&str; 2] = ["hcl", "hclvars"];
 
 pub fn run(args: &FmtArgs, screen: &Screen) -> Result<Exit, Failure> {
     if args.paths.iter().any(|path| path.as_os_str() == "-") {
         if args.paths.len() > 1 {
-            return Err(Failure::Usage("fmt: `-` stands for standard input, and stands alone".to_owned()));
+            return Err(Failure::Usage("fmt: `-` (standard input) cannot be combined with other paths".to_owned()));
         }
         return format_input(args, screen);
     }
@@ -35,7 +35,7 @@ pub fn run(args: &FmtArgs, screen: &Screen) -> Result<Exit, Failure> {
     }
     let mut exit = Exit::Success;
     for file in files {
-        // One file that cannot be read or parsed does not hide what is wrong with the others.
+        // Continue after a file that cannot be read or parsed, so that the others are still reported.
         match format_file(&file, args, screen) {
             Ok(Formatted::Already) => {}
             Ok(Formatted::Changed) if args.check && exit == Exit::Success => exit = Exit::Unformatted,
@@ -58,7 +58,7 @@ fn format_input(args: &FmtArgs, screen: &Screen) -> Result<Exit, Failure> {
         screen.out.write(&diff_text("standard input", &text, &formatted, screen.style()));
     }
     if !args.check && !args.diff {
-        // Not escaped: it is for a file or an editor, byte for byte.
+        // Not escaped: a file or an editor needs the exact bytes.
         screen.out.write(&formatted);
     }
     Ok(if args.check && formatted != text { Exit::Unformatted } else { Exit::Success })
@@ -67,12 +67,12 @@ fn format_input(args: &FmtArgs, screen: &Screen) -> Result<Exit, Failure> {
 fn format_file(path: &Path, args: &FmtArgs, screen: &Screen) -> Result<Formatted, Failure> {
     let name = path.strip_prefix(".").unwrap_or(path).display().to_string();
     let unreadable =
-        |error: std::io::Error| Failure::ruled(CommandRule::FileUsable, format!("{name}: cannot be read: {error}"));
-    // A pipe would be waited for, and a device put away for a file.
+        |error: std::io::Error| Failure::ruled(CommandRule::FileUsable, format!("cannot read {name}: {error}"));
+    // Reading a pipe would block, and writing would replace a device with a regular file.
     if !path.metadata().map_err(unreadable)?.is_file() {
         return Err(Failure::ruled(
             CommandRule::FileUsable,
-            format!("{name}: it is no file: only files are formatted (`-` is standard input)"),
+            format!("{name} is not a regular file (use `-` for standard input)"),
         ));
     }
     let file = std::fs::File::open(path).map_err(unreadable)?;
@@ -86,7 +86,7 @@ fn format_file(path: &Path, args: &FmtArgs, screen: &Screen) -> Result<Formatted
     }
     if !args.check && args.write {
         atomic_file::write(path, formatted.as_bytes(), Kind::Existing)
-            .map_err(|error| Failure::ruled(CommandRule::FileUsable, format!("{name}: cannot be written: {error}")))?;
+            .map_err(|error| Failure::ruled(CommandRule::FileUsable, format!("cannot write {name}: {error}")))?;
     }
     if args.list {
         screen.out.write(&changed_file_text(&name));
@@ -105,15 +105,16 @@ fn read(source: impl std::io::Read, name: &str) -> Result<String, Failure> {
         .read_to_end(&mut bytes)
         .map_err(|error| wrong(format!("cannot be read: {error}")))?;
     if bytes.len() as u64 > LARGEST_FILE.0 {
-        return Err(wrong(format!("larger than {LARGEST_FILE}: not a spec")));
+        return Err(wrong(format!("too large for a spec (the limit is {LARGEST_FILE})")));
     }
     specs::text_of(name, bytes)
 }
 
-/// Files that are named are taken as they are; of folders, those with the endings of specs, not hidden ones.
+/// Collects the files to format. A named file is always included. In a directory, only non-hidden files with a spec
+/// extension are.
 fn find(path: &Path, args: &FmtArgs, depth: usize, files: &mut BTreeSet<PathBuf>) -> Result<(), Failure> {
     let wrong = |error: std::io::Error| {
-        Failure::ruled(CommandRule::FileUsable, format!("{}: cannot be read: {error}", path.display()))
+        Failure::ruled(CommandRule::FileUsable, format!("cannot read {}: {error}", path.display()))
     };
     if !path.metadata().map_err(wrong)?.is_dir() {
         files.insert(path.to_owned());
@@ -122,7 +123,7 @@ fn find(path: &Path, args: &FmtArgs, depth: usize, files: &mut BTreeSet<PathBuf>
     for entry in path.read_dir().map_err(wrong)? {
         let entry = entry.map_err(wrong)?;
         let is_hidden = entry.file_name().as_encoded_bytes().starts_with(b".");
-        // Of the entry itself: links to folders are not followed, so there are no circles.
+        // `file_type` does not follow symbolic links, so the walk cannot loop.
         let kind = entry.file_type().map_err(wrong)?;
         let below = entry.path();
         if is_hidden {

@@ -1,4 +1,4 @@
-//! `quorate graph`: draws a saved plan, or what would be planned now.
+//! `quorate graph`: draws a saved plan or a new one.
 
 use super::args::GraphArgs;
 use super::context::Context;
@@ -19,7 +19,7 @@ pub fn run(args: &GraphArgs, context: &Context) -> Result<Exit, Failure> {
     Ok(Exit::Success)
 }
 
-/// Downloads go on in silence: what is written is the graph alone.
+/// Creates a plan without reporting downloads, so that the output is only the graph.
 fn planned(context: &Context) -> Result<Plan, Failure> {
     let session = session::open(context)?;
     super::runtime()?.block_on(async {

@@ -1,4 +1,4 @@
-//! A bug in quorate itself: said in a few lines, with what to do, instead of a stack trace.
+//! Reports a panic as a short error with hints, instead of a stack trace.
 
 use std::panic::{AssertUnwindSafe, PanicHookInfo, catch_unwind, set_hook};
 
@@ -6,10 +6,10 @@ use super::exit::Exit;
 use crate::session::CommandRule;
 use crate::view::{Output, Style, Terminal, ruled_error_text};
 
-/// Runs the program. A panic anywhere is told of; one that ends the program ends it with 1.
+/// Runs the program and reports any panic. A panic that ends the program exits with 1.
 pub fn protect(run: impl FnOnce() -> Exit) -> Exit {
     set_hook(Box::new(|info| Output::stderr().write(&report(info))));
-    // Nothing is used after a panic but the exit code.
+    // Only the exit code is used after a panic.
     catch_unwind(AssertUnwindSafe(run)).unwrap_or(Exit::Error)
 }
 
@@ -28,8 +28,11 @@ fn report(info: &PanicHookInfo<'_>) -> String {
 fn told(what: &str, place: &str, style: Style) -> String {
     let message = format!("this is a bug in quorate {}: {what} ({place})", env!("CARGO_PKG_VERSION"));
     let todo = [
-        "run `quorate plan`: it looks at what is there, and says what is left to do".to_owned(),
-        format!("please report it, with the lines above and the command: {}/issues", env!("CARGO_PKG_REPOSITORY")),
+        "run `quorate plan` to check the cluster and see the remaining work".to_owned(),
+        format!(
+            "report the bug, with this output and the command that you ran: {}/issues",
+            env!("CARGO_PKG_REPOSITORY")
+        ),
     ];
     ruled_error_text(&message, &todo, CommandRule::NoBug.name(), style)
 }

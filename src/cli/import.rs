@@ -1,4 +1,4 @@
-//! `quorate import`: writes the first spec of a cluster that is there.
+//! `quorate import`: generates a spec from an existing cluster.
 
 use std::fs::OpenOptions;
 use std::io::{ErrorKind, Write as _};
@@ -23,7 +23,7 @@ pub fn run(
 ) -> Result<Exit, Failure> {
     let asked = asked(args)?;
     password_is_there(args, environment)?;
-    // Found before anybody is asked for anything: a look takes time.
+    // Check this before contacting any host, which takes time.
     let is_for_output = args.out.as_os_str() == "-";
     if !is_for_output && args.out.symlink_metadata().is_ok() {
         return Err(there_already(&args.out));
@@ -40,7 +40,7 @@ pub fn run(
     let held = crate::spec::check(folder_of(&args.out), &inputs).is_ok();
     write_new(&args.out, &imported.text)?;
     if let Some(why) = does_not_fit_in(folder_of(&args.out), &inputs).filter(|_| held) {
-        // It was made a moment ago, by this very command.
+        // Safe to remove: this command just created it.
         let _ = std::fs::remove_file(&args.out);
         return Err(fits_not(&args.out, &why));
     }
@@ -60,16 +60,24 @@ fn folder_of(file: &Path) -> &Path {
     file.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
 
-/// All files of a folder are one spec: with two clusters of one name neither could be planned.
+/// All files in a directory form one spec, and two clusters with the same name would make it invalid.
 fn declared_already(out: &Path, asked: &Asked) -> Failure {
     Failure::Ruled {
         rule: CommandRule::FileUsable,
-        message: format!("{}: the spec in this folder declares a cluster \"{}\" already", out.display(), asked.cluster),
-        todo: vec!["where it is another cluster, give it another name: -name=NAME; or write to a folder of its own: -out=FOLDER/FILE".to_owned()],
+        message: format!(
+            "{}: the spec in this directory already declares a cluster \"{}\"",
+            out.display(),
+            asked.cluster
+        ),
+        todo: vec![
+            "if this is a different cluster, choose another name with -name=NAME, or another directory with \
+             -out=DIR/FILE"
+                .to_owned(),
+        ],
     }
 }
 
-/// Why the spec of a folder does not hold together with the file that was just written into it.
+/// Returns the first error in the directory's spec, now that it includes the new file.
 fn does_not_fit_in(folder: &Path, inputs: &Inputs) -> Option<String> {
     let wrong = crate::spec::check(folder, inputs).err()?;
     let first = wrong.0.into_iter().find(|one| one.severity == Severity::Error)?;
@@ -79,15 +87,19 @@ fn does_not_fit_in(folder: &Path, inputs: &Inputs) -> Option<String> {
 fn fits_not(out: &Path, why: &str) -> Failure {
     Failure::Ruled {
         rule: CommandRule::FileUsable,
-        message: format!("{}: not written, as the spec in this folder would not hold with it: {why}", out.display()),
+        message: format!(
+            "{} was not written, because it would make the spec in this directory invalid: {why}",
+            out.display()
+        ),
         todo: vec![
-            "where the cluster is declared here already, keep that; or name a folder of its own: -out=FOLDER/FILE"
+            "if the cluster is already declared here, keep that spec; otherwise choose another directory with \
+             -out=DIR/FILE"
                 .to_owned(),
         ],
     }
 }
 
-/// The command that plans it: beside other files of a spec the cluster has to be named.
+/// Returns the command that plans the imported cluster. It names the cluster if the directory has other spec files.
 fn plan_of(args: &ImportArgs, chdir: Option<&Path>, asked: &Asked) -> String {
     let folder = folder_of(&args.out);
     let is_of_spec = |entry: &std::fs::DirEntry| crate::units::has_extension(&entry.path(), "hcl");
@@ -100,18 +112,18 @@ fn plan_of(args: &ImportArgs, chdir: Option<&Path>, asked: &Asked) -> String {
     plan.command()
 }
 
-/// The password comes from where it will come from when the spec is used.
+/// Checks that the password is set in the variable that the generated spec will also read.
 fn password_is_there(args: &ImportArgs, environment: &[(String, String)]) -> Result<(), Failure> {
     let variable = format!("QUORATE_VAR_{PASSWORD}");
     if args.etcd_user.is_none() || environment.iter().any(|(name, _)| *name == variable) {
         return Ok(());
     }
-    Err(Failure::Usage(format!("-etcd-user: the password of that user belongs into the environment, as {variable}")))
+    Err(Failure::Usage(format!("-etcd-user requires the user's password in the environment variable {variable}")))
 }
 
 fn asked(args: &ImportArgs) -> Result<Asked, Failure> {
     let is_for_ssh = args.user.is_some() || args.sudo || args.ssh_config.is_some() || args.identity.is_some();
-    // An endpoint on this machine says which etcd is meant, and needs no ssh.
+    // A local endpoint identifies the etcd to import, and needs no SSH.
     let is_endpoint_here = |target: &Target| target.is_plainly_here() && target.client_port.is_some();
     let is_here = args.local
         || !is_for_ssh
@@ -120,7 +132,7 @@ fn asked(args: &ImportArgs) -> Result<Asked, Failure> {
     let run_by = match &args.process {
         Some(dir) if is_here || dir.is_absolute() => RunBy::Folder(absolute(dir)?),
         Some(dir) => {
-            let message = format!("-process={}: of a folder on a host the whole path is needed: /…", dir.display());
+            let message = format!("-process={}: a directory on a remote host must be an absolute path", dir.display());
             return Err(Failure::Usage(message));
         }
         None => RunBy::Unit(args.unit.clone()),
@@ -138,11 +150,11 @@ fn asked(args: &ImportArgs) -> Result<Asked, Failure> {
     let targets = match (&reach, run_by.members_dir(), args.hosts.as_slice()) {
         (Reach::Local, None, []) => vec![Target::unnamed_here()],
         (Reach::Ssh { .. }, _, []) => {
-            return Err(Failure::Usage("no host is named: quorate import m1=10.0.0.11 …, or -local".to_owned()));
+            return Err(Failure::Usage("no host given: use quorate import m1=10.0.0.11 …, or -local".to_owned()));
         }
         (Reach::Ssh { .. }, _, hosts) if !is_for_ssh && hosts.iter().any(Target::is_plainly_here) => {
-            let message = "this machine is looked at without ssh: quorate import -local; or -process=FOLDER, where quorate runs \
-                           the members there as plain processes (to go by ssh all the same, say -user)";
+            let message = "this machine does not need SSH: use quorate import -local, or -process=DIR if quorate runs the \
+                 members as plain processes (to use SSH anyway, pass -user)";
             return Err(Failure::Usage(message.to_owned()));
         }
         (Reach::Local, _, hosts) => {
@@ -169,19 +181,19 @@ fn absolute(path: &Path) -> Result<String, Failure> {
         .map_err(|error| Failure::ruled(CommandRule::FileUsable, format!("{}: {error}", path.display())))?;
     let text = absolute.to_str().map(str::to_owned);
     text.ok_or_else(|| {
-        Failure::ruled(CommandRule::FileUsable, format!("{}: a spec can only hold paths that are text", path.display()))
+        Failure::ruled(CommandRule::FileUsable, format!("{}: paths in a spec must be valid UTF-8", path.display()))
     })
 }
 
 fn there_already(path: &Path) -> Failure {
     Failure::Ruled {
         rule: CommandRule::FileUsable,
-        message: format!("{}: it is there already, and nothing is ever written over", path.display()),
-        todo: vec!["name another file: -out=FILE".to_owned()],
+        message: format!("{} already exists, and import never overwrites a file", path.display()),
+        todo: vec!["choose another file with -out=FILE".to_owned()],
     }
 }
 
-/// A folder that is not there yet is made: each spec has one of its own.
+/// Creates the file, and its directory if needed, since each spec has its own directory.
 fn write_new(path: &PathBuf, text: &str) -> Result<(), Failure> {
     let opened = std::fs::create_dir_all(folder_of(path))
         .and_then(|()| OpenOptions::new().write(true).create_new(true).open(path));
@@ -193,8 +205,8 @@ fn write_new(path: &PathBuf, text: &str) -> Result<(), Failure> {
         ErrorKind::AlreadyExists => there_already(path),
         _ => Failure::Ruled {
             rule: CommandRule::FileUsable,
-            message: format!("{}: cannot be written: {error}", path.display()),
-            todo: vec!["name a file in a folder that can be written to: -out=FILE".to_owned()],
+            message: format!("cannot write {}: {error}", path.display()),
+            todo: vec!["choose a file in a writable directory with -out=FILE".to_owned()],
         },
     })
 }

@@ -1,16 +1,16 @@
-//! Logs for people who look for a fault in quorate: to standard error, only when asked for.
+//! Optional debug logging to standard error.
 
 use tracing_subscriber::EnvFilter;
 
 use super::failure::Failure;
 
-/// Holds a level, or the directives of tracing: `debug`, `quorate::host=trace`.
+/// The environment variable that holds a level or `tracing` directives, such as `debug` or `quorate::host=trace`.
 pub const VARIABLE: &str = "QUORATE_LOG";
 
 pub fn start() -> Result<(), Failure> {
     let Some(wanted) = std::env::var_os(VARIABLE).filter(|value| !value.is_empty()) else { return Ok(()) };
-    let wrong = |reason: String| Failure::Usage(format!("{VARIABLE}: {reason}; write a level, such as \"debug\""));
-    let wanted = wanted.into_string().map_err(|_| wrong("it is not text".to_owned()))?;
+    let wrong = |reason: String| Failure::Usage(format!("{VARIABLE}: {reason}; use a level, such as \"debug\""));
+    let wanted = wanted.into_string().map_err(|_| wrong("not valid UTF-8".to_owned()))?;
     let filter = EnvFilter::try_new(directives(&wanted)).map_err(|error| wrong(error.to_string()))?;
     tracing_subscriber::fmt()
         .with_env_filter(filter)
@@ -20,7 +20,7 @@ pub fn start() -> Result<(), Failure> {
         .map_err(|error| wrong(error.to_string()))
 }
 
-/// A bare level is for quorate alone: libraries below would log what passes through them.
+/// A bare level applies only to quorate, because libraries would log the data that passes through them.
 fn directives(wanted: &str) -> String {
     const LEVELS: [&str; 5] = ["error", "warn", "info", "debug", "trace"];
     let lower = wanted.to_ascii_lowercase();

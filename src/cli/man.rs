@@ -1,4 +1,4 @@
-//! `quorate man`: manual pages, from the definition of the command line.
+//! `quorate man`: generates manual pages from the clap definition.
 
 use std::io::{IsTerminal as _, Write as _};
 use std::path::Path;
@@ -18,7 +18,7 @@ use crate::view::changed_file_text;
 
 pub fn run(args: &ManArgs, screen: &Screen) -> Result<Exit, Failure> {
     let pages = pages()
-        .map_err(|error| Failure::ruled(CommandRule::FileUsable, format!("manual pages cannot be made: {error}")))?;
+        .map_err(|error| Failure::ruled(CommandRule::FileUsable, format!("cannot generate manual pages: {error}")))?;
     if let Some(folder) = &args.out {
         write_all(&pages, folder)
             .map_err(|why| Failure::ruled(CommandRule::FileUsable, format!("-out={}: {why}", folder.display())))?;
@@ -39,11 +39,11 @@ pub fn run(args: &ManArgs, screen: &Screen) -> Result<Exit, Failure> {
     Ok(Exit::Success)
 }
 
-/// On a terminal a person wants to read it. False where there is no `man`.
+/// Displays a page with `man`. Returns false if `man` is not available.
 fn read_by_man(page: &str) -> bool {
     let man = std::process::Command::new("man").args(["-l", "-"]).stdin(std::process::Stdio::piped()).spawn();
     let Ok(mut man) = man else { return false };
-    // Who leaves it early has read enough.
+    // Ignore write errors: the user may quit the pager early.
     let _ = man.stdin.take().map(|mut stdin| stdin.write_all(page.as_bytes()));
     man.wait().is_ok_and(|status| status.success())
 }
@@ -59,14 +59,14 @@ fn write_all(pages: &[Page], folder: &Path) -> Result<(), String> {
 }
 
 struct Page {
-    /// `backup list`; empty for quorate itself.
+    /// The command path, such as `backup list`. Empty for quorate itself.
     path: String,
-    /// In roff.
+    /// The page in roff format.
     text: String,
 }
 
 impl Page {
-    /// `quorate-backup-list.1`.
+    /// Returns a name such as `quorate-backup-list.1`.
     fn file_name(&self) -> String {
         format!("{}.1", page_name(&self.path))
     }
@@ -77,7 +77,7 @@ fn page_name(path: &str) -> String {
 }
 
 fn pages() -> Result<Vec<Page>, std::io::Error> {
-    // `help` is told of on quorate's own page; a page of each `help plan` would say nothing.
+    // The main page covers `help`. A page for each `help COMMAND` would add nothing.
     let mut top = args::command().disable_help_subcommand(true);
     top.build();
     let mut pages = Vec::new();
@@ -94,7 +94,7 @@ fn add(command: &Command, path: &str, pages: &mut Vec<Page>) -> Result<(), std::
 }
 
 fn page(command: &Command, path: &str) -> Result<String, std::io::Error> {
-    // Without a date: that of the build would make each build another.
+    // No date, so that builds are reproducible.
     let title = format!(".TH {} 1 \"\" \"quorate {}\" \"Quorate\"\n", page_name(path), env!("CARGO_PKG_VERSION"));
     let man = Man::new(command.clone());
     let mut roff = title.into_bytes();
@@ -105,7 +105,7 @@ fn page(command: &Command, path: &str) -> Result<String, std::io::Error> {
     if command.has_subcommands() {
         man.render_subcommands_section(&mut roff)?;
     }
-    // Options as the documents write them; clap knows them with two dashes only.
+    // The documentation writes options with one dash, but clap only knows them with two.
     let mut text = String::from_utf8_lossy(&roff).replace("\\-\\-", "\\-");
     text.push_str(&examples_section(examples::of(path)));
     text.push_str(&exit_section());
@@ -140,7 +140,7 @@ fn see_also(command: &Command, path: &str) -> String {
     format!(".SH SEE ALSO\n{}\n", names.join(",\n"))
 }
 
-/// Text in a line of roff: dashes that can be copied, and nothing at its begin that would be a request.
+/// Escapes text for a roff line, so that dashes can be copied and the start of the line is not read as a request.
 fn escaped(text: &str) -> String {
     let text = text.replace('\\', "\\e").replace('-', "\\-").replace('"', "\\(dq");
     if text.starts_with(['.', '\'']) { format!("\\&{text}") } else { text }

@@ -1,7 +1,8 @@
-//! Cli: arguments in, views out; no logic of its own.
+//! The command-line interface.
 //!
-//! In come the command line, the environment and a person's answers; out go calls to the other rooms, what the view
-//! makes of the results, and an exit code. One file a command. Nothing here looks at a cluster or decides about one.
+//! Reads the arguments, the environment and the user's answers, calls the other modules, prints the views of their
+//! results, and returns an exit code. Each command has one file. Nothing here observes a cluster or makes decisions
+//! about one.
 
 mod again;
 mod apply;
@@ -54,12 +55,12 @@ use args::{Command, Parsed};
 
 use crate::session::CommandRule;
 
-/// The whole program.
+/// The program's entry point.
 pub fn main() -> ExitCode {
     guard::protect(|| run(std::env::args_os().collect())).into()
 }
 
-/// Runs one command line, the program's name first.
+/// Runs one command line. `argv` starts with the program name.
 fn run(argv: Vec<OsString>) -> Exit {
     if let Some(line) = completion::asked(&argv) {
         return completion::answer(line);
@@ -81,8 +82,8 @@ fn run(argv: Vec<OsString>) -> Exit {
     written(&screen, exit, does_work)
 }
 
-/// Where the text is the result, a text that is not all there is no success. What was done to a cluster is done, whoever
-/// could read of it: then the exit code stays that of the work.
+/// Fails the command if its output could not be written. A command that works on a cluster keeps its exit code, because
+/// the work was done either way.
 fn written(screen: &Screen, exit: Exit, does_work: bool) -> Exit {
     let Some(why) = screen.out.failure() else { return exit };
     no_output(screen, &why);
@@ -91,16 +92,16 @@ fn written(screen: &Screen, exit: Exit, does_work: bool) -> Exit {
 
 fn no_output(screen: &Screen, why: &str) {
     let rule = CommandRule::FileUsable;
-    let message = format!("standard output cannot be written: {why}");
+    let message = format!("cannot write to standard output: {why}");
     let text = crate::view::ruled_error_text(&message, &[rule.advice()], rule.name(), screen.err_terminal.style);
     screen.err.write(&text);
 }
 
-/// `-chdir`: everything is as if quorate had been started there.
+/// Applies `-chdir`, as if quorate had been started in that directory.
 fn enter(parsed: &Parsed) -> Result<(), Failure> {
     let Some(dir) = &parsed.global.chdir else { return Ok(()) };
     std::env::set_current_dir(specs::at_home(dir)).map_err(|error| {
-        Failure::ruled(CommandRule::FileUsable, format!("-chdir={}: cannot go there: {error}", dir.display()))
+        Failure::ruled(CommandRule::FileUsable, format!("-chdir={}: cannot change directory: {error}", dir.display()))
     })
 }
 
@@ -110,7 +111,7 @@ fn dispatch(parsed: Parsed, screen: &Screen) -> Result<Exit, Failure> {
     let for_runs = |declared: &args::Declared| values::asked_for_runs(context(declared)?);
     match &parsed.command {
         Command::Plan(args) => on(with_values(&args.declared)?, |context| plan::run(args, context)),
-        // A saved plan has its values.
+        // A saved plan contains its variable values.
         Command::Apply(args) if args.plan_file.is_some() => apply::run(args, &context(&args.declared)?),
         Command::Apply(args) => on(with_values(&args.declared)?, |context| apply::run(args, context)),
         Command::Status(args) => on(with_values(&args.declared)?, status::run),
@@ -147,15 +148,15 @@ fn dispatch(parsed: Parsed, screen: &Screen) -> Result<Exit, Failure> {
     }
 }
 
-/// Runs a command on a spec. Whatever a failure advises is given the same.
+/// Runs a command on a spec, and adds this command's options to the commands that a failure suggests.
 fn on(context: Context, command: impl FnOnce(&Context) -> Result<Exit, Failure>) -> Result<Exit, Failure> {
     command(&context).map_err(|failure| again::in_failure(&context, failure))
 }
 
-/// The runtime for what talks to hosts. Two workers: one may be busy with digests while the other keeps connections
-/// alive; more would only cost memory.
+/// Builds the async runtime for commands that contact hosts. With two workers, one can compute digests while the other
+/// keeps connections alive. More would only cost memory.
 fn runtime() -> Result<tokio::runtime::Runtime, Failure> {
-    /// Threads for file work, each with a stack of its own.
+    /// Limits the threads for file I/O, each of which has its own stack.
     const MOST_BLOCKING_THREADS: usize = 8;
     tokio::runtime::Builder::new_multi_thread()
         .worker_threads(2)

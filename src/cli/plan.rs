@@ -1,4 +1,4 @@
-//! `quorate plan`: shows what would be done, and saves it when asked.
+//! `quorate plan`: shows the planned changes, and optionally saves them.
 
 use super::again;
 use super::args::PlanArgs;
@@ -15,10 +15,10 @@ use crate::view::{saved_text, under_way_text};
 
 pub fn run(args: &PlanArgs, context: &Context) -> Result<Exit, Failure> {
     if !args.rollback && (args.back.points || args.back.to.is_some()) {
-        return Err(Failure::Usage("-points and -to say which way back: they need -rollback".to_owned()));
+        return Err(Failure::Usage("-points and -to require -rollback".to_owned()));
     }
     if args.rollback && args.until.is_some() {
-        return Err(Failure::Usage("-until is of the way up: it has no place beside -rollback".to_owned()));
+        return Err(Failure::Usage("-until cannot be used with -rollback".to_owned()));
     }
     if let Some(path) = &args.out {
         file::check_place(path)?;
@@ -30,7 +30,7 @@ pub fn run(args: &PlanArgs, context: &Context) -> Result<Exit, Failure> {
         None => again::perform(context, plan, &session.sensitive),
     };
     let screen = &context.screen;
-    // Before anything that may be refused for it.
+    // Print this first, because the active run may cause a refusal.
     if let (Format::Human, Ok(Some(run))) = (screen.format, run_under_way(session.state())) {
         screen.err.write(&under_way_text(&run, screen.err_terminal.style));
     }
@@ -45,7 +45,7 @@ pub fn run(args: &PlanArgs, context: &Context) -> Result<Exit, Failure> {
             stop_at(&mut planned.plan, args.until)?;
             planned
         };
-        tracing::info!(round_trips = ?live.round_trips(), "looked at the hosts");
+        tracing::info!(round_trips = ?live.round_trips(), "observed the hosts");
         live.close().await;
         Ok::<_, Failure>(Ok(plan))
     })?;
@@ -53,7 +53,7 @@ pub fn run(args: &PlanArgs, context: &Context) -> Result<Exit, Failure> {
         Ok(plan) => plan,
         Err(exit) => return Ok(exit),
     };
-    // Saved before it is shown: whoever reads "saved" finds it there.
+    // Save before printing, so that the file exists once the output says so.
     if let Some(path) = &args.out {
         let given = again::given(context, &session.sensitive);
         (plan.given, plan.untold) = (given.words, given.untold);
@@ -67,7 +67,7 @@ pub fn run(args: &PlanArgs, context: &Context) -> Result<Exit, Failure> {
     Ok(if args.detailed_exitcode && !plan.is_empty() { Exit::Changes } else { Exit::Success })
 }
 
-/// `-until`: what comes after that rung is left out.
+/// Applies `-until` by dropping the rungs after that minor version.
 pub(super) fn stop_at(plan: &mut Plan, until: Option<Minor>) -> Result<(), Failure> {
     let Some(minor) = until else { return Ok(()) };
     if plan.stop_at(minor) {
@@ -76,11 +76,11 @@ pub(super) fn stop_at(plan: &mut Plan, until: Option<Minor>) -> Result<(), Failu
     let mut minors = vec![plan.summary.to.minor().to_string()];
     minors.extend(plan.later.iter().map(|later| later.to.minor().to_string()));
     minors.dedup();
-    let message = format!("-until {minor}: no rung of this plan leads to {minor}, only to {}", minors.join(", "));
+    let message = format!("-until {minor}: this plan has no rung to {minor}, only to {}", minors.join(", "));
     Err(Failure::Usage(message))
 }
 
-/// Plans, telling of downloads meanwhile.
+/// Creates a plan, and reports download progress.
 pub(super) async fn make(context: &Context, session: &Session) -> Result<Planned, Failure> {
     let reporter = context.screen.reporter(None);
     let events = |event| reporter.event(&event);

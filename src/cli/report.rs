@@ -1,4 +1,4 @@
-//! `quorate report`: the report of a run that is kept; and the same at the end of each run.
+//! `quorate report`: writes the report of a recorded run. Every run also writes one when it ends.
 
 use std::path::{Path, PathBuf};
 
@@ -60,19 +60,19 @@ pub(super) fn finish(context: &Context, session: &Session, ran: &Ran, reporter: 
         .finish_with_report(&ran.ending, |summary| write_after(session, ran, summary, again).inspect_err(warn).ok());
 }
 
-/// At the start of a run, for whoever asks for its report later.
+/// Records the command at the start of a run, for later reports.
 pub(super) fn keep_command(state: &State, run: &str, again: &Again) {
-    // Words: they always serialize.
+    // Strings always serialize.
     let text = serde_json::to_vec(again).unwrap_or_default();
     if let Err(error) = state.keep_command(run, &text) {
-        tracing::warn!(%error, "the command of the run is not kept");
+        tracing::warn!(%error, "cannot record the run's command");
     }
 }
 
-/// What goes on with a run.
+/// Returns the command that resumes a run.
 pub(super) fn again_of(context: &Context, records: &Records, id: &str) -> Again {
     match command_of(&records.state, id) {
-        // As it was given then: without its variables the spec may declare another version.
+        // Use the original options: without its variables, the spec may declare a different version.
         Some(again) => again::from_here(context, again),
         None => again::command(context, &["apply"], &records.sensitive),
     }
@@ -82,12 +82,12 @@ fn command_of(state: &State, run: &str) -> Option<Again> {
     serde_json::from_slice(&state.command(run)?).ok()
 }
 
-/// For `runs show` and the report. Without them a run can be told of as well.
+/// Records unexpected log lines for `runs show` and the report. Both also work without them.
 pub(super) fn keep_logs(state: &State, run: &str, logs: &[UnexpectedLines]) {
-    // Members, texts and numbers: it always serializes.
+    // Names, strings and numbers always serialize.
     let text = serde_json::to_vec(logs).unwrap_or_default();
     if let Err(error) = state.keep_logs(run, &text) {
-        tracing::warn!(%error, "the log lines of the run are not kept");
+        tracing::warn!(%error, "cannot record the run's log lines");
     }
 }
 

@@ -1,4 +1,4 @@
-//! `quorate restore`: the whole cluster from a backup, after asking.
+//! `quorate restore`: restores the whole cluster from a backup, after approval.
 
 use super::approve::Request;
 use super::args::RestoreArgs;
@@ -12,7 +12,7 @@ use crate::plan::restore::Begin;
 pub fn run(args: &RestoreArgs, context: &Context) -> Result<Exit, Failure> {
     let bump = args.bump_revision.map(|bump| format!("-bump-revision={bump}"));
     let options = args.anew.then(|| "-anew".to_owned()).into_iter().chain(bump).chain([args.backup.clone()]).collect();
-    // Its plan rests on a trial of the backup, and is not saved.
+    // A restore plan depends on a test restore of the backup, so it cannot be saved.
     let request = Request { command: "restore", planned_by: None, options };
     if !args.auto_approve {
         approve::can_ask(context, &request)?;
@@ -36,7 +36,7 @@ pub fn run(args: &RestoreArgs, context: &Context) -> Result<Exit, Failure> {
         let reporter = screen.reporter(Some((&plan, again.clone())));
         let result = session::execute_restore(&session, (&plan, &again), &live, &|event| reporter.event(&event)).await;
         live.close().await;
-        // Before an error is shown as well: it must not be drawn over.
+        // Close before an error is printed too, so that the progress display does not overwrite it.
         reporter.close();
         let ran = result?;
         report::finish(context, &session, &ran, &reporter, again);

@@ -1,4 +1,4 @@
-//! `quorate rollback`: back to the version that was there before, after asking; or what is possible, and what it costs.
+//! `quorate rollback`: rolls back to the previous version after approval, or lists the options and their costs.
 
 use super::again;
 use super::approve::{self, Request};
@@ -21,7 +21,7 @@ pub fn run(args: &RollbackArgs, context: &Context) -> Result<Exit, Failure> {
         };
         let screen = &context.screen;
         screen.show_plan(&plan);
-        // Not before: where there is nothing to approve, what there is to tell needs no terminal.
+        // Check for a terminal only now, because none is needed when there is no plan to approve.
         if !args.auto_approve {
             let planned_by = Some(["plan", "-rollback"].as_slice());
             let request = Request { command: "rollback", planned_by, options: given(&args.back) };
@@ -38,14 +38,14 @@ fn given(back: &BackTo) -> Vec<String> {
     points.into_iter().chain(cancel).chain(back.to.as_ref().map(|to| format!("-to={to}"))).collect()
 }
 
-/// What was asked for came to this.
+/// The result of planning a rollback.
 pub(super) enum Made {
     Plan(Box<Planned>),
-    /// There is no plan, and everything there is to tell was told.
+    /// There is no plan, and the reason has been printed.
     Told(Exit),
 }
 
-/// Plans the way back. Where a choice has to be made first, says which there are: nothing was done then.
+/// Plans a rollback. If the user must choose between options first, prints them and changes nothing.
 pub(super) async fn make(back: &BackTo, context: &Context, session: &Session) -> Result<Made, Failure> {
     let by = match back {
         BackTo { cancel: true, .. } => By::Cancel,

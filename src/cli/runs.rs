@@ -1,4 +1,4 @@
-//! `quorate runs`: what was done, when, by whom, and how it ended.
+//! `quorate runs`: lists recorded runs with their time, user and outcome.
 
 use super::args::RunsShowArgs;
 use super::context::{Context, Format};
@@ -39,14 +39,14 @@ pub fn show(args: &RunsShowArgs, context: &Context) -> Result<Exit, Failure> {
     Ok(Exit::Success)
 }
 
-/// The one that is named, else the newest.
+/// Returns the run with the given ID, or the latest run.
 pub(super) fn one_of(records: &Records, id: Option<&str>) -> Result<Recorded, Failure> {
     match id {
         Some(id) => records.run(id).map_err(failure_of),
         None => records.runs().map_err(failure_of)?.pop().ok_or_else(|| Failure::Ruled {
             rule: CommandRule::IdKnown,
-            message: "there is no run yet".to_owned(),
-            todo: vec!["a run is kept of each: quorate apply, backup, rollback, restore".to_owned()],
+            message: "no runs have been recorded yet".to_owned(),
+            todo: vec!["run quorate apply, backup, rollback or restore: each records a run".to_owned()],
         }),
     }
 }

@@ -1,4 +1,4 @@
-//! The calls behind the commands: hands what was asked for to the session room, and its errors to the view.
+//! Calls the `session` module on behalf of the commands, and converts its errors for display.
 
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -28,7 +28,7 @@ use crate::view::{
 
 pub use crate::session::{Events, Live, Planned, Ran, RollbackPlanned};
 
-/// The session of the spec in the context's folder.
+/// Opens a session for the spec in the context's directory.
 pub fn open(context: &Context) -> Result<Session, Failure> {
     let inputs = specs::inputs(context)?;
     let session = Session::open(&context.dir, &inputs, context.cluster.as_deref());
@@ -37,23 +37,23 @@ pub fn open(context: &Context) -> Result<Session, Failure> {
     Ok(session)
 }
 
-/// Whether the spec has the cluster that was named.
+/// Checks that the spec declares the cluster named by `-cluster`.
 pub fn check_name(context: &Context) -> Result<(), Failure> {
     let checked = context.cluster.as_ref().map_or(Ok(()), |name| crate::session::check_cluster(&context.dir, name));
     checked.map_err(|error| failure(error, context))
 }
 
-/// What the spec in the context's folder keeps, for commands that only look at that.
+/// Opens the spec's stored records, for commands that only read them.
 pub fn open_records(context: &Context) -> Result<Records, Failure> {
     records(context, Records::open)
 }
 
-/// The variables whose values are never shown, where the spec can be read. Says nothing of it.
+/// Returns the sensitive variables, if the spec can be read. Prints no diagnostics.
 pub fn sensitive(context: &Context) -> Option<Vec<String>> {
     Some(Records::open(&context.dir, &specs::inputs(context).ok()?, context.cluster.as_deref()).ok()?.sensitive)
 }
 
-/// The runs of it.
+/// Opens the spec's recorded runs.
 pub fn open_runs(context: &Context) -> Result<Records, Failure> {
     records(context, Records::of_runs)
 }
@@ -68,7 +68,7 @@ fn records(
     Ok(records)
 }
 
-/// Nobody else may change anything from here on. Says so when whoever did last never gave it back.
+/// Takes the lock, and reports if the previous holder never released it.
 pub fn lock_for_run(context: &Context, session: &mut Session, command: &str) -> Result<(), Failure> {
     session.lock_for_run(command).map_err(failure_of)?;
     tell_left_by(context, session);
@@ -89,7 +89,7 @@ fn tell_left_by(context: &Context, session: &Session) {
     }
 }
 
-/// What is worth knowing of a spec that holds: beside the result, never in it.
+/// Prints the warnings of a valid spec to standard error, apart from the result.
 fn warn(context: &Context, warnings: &[Diagnostic]) {
     if !warnings.is_empty() && context.screen.format == Format::Human {
         let reports = specs::reports(warnings.to_vec());
@@ -98,12 +98,12 @@ fn warn(context: &Context, warnings: &[Diagnostic]) {
     }
 }
 
-/// Looks at the cluster, finds the releases, and plans.
+/// Observes the cluster, resolves the releases, and plans.
 pub async fn make_plan(session: &Session, events: Events<'_>) -> Result<Planned, Failure> {
     session.plan(events).await.map_err(|error| named(error, session))
 }
 
-/// Opens and tries the backup, looks at the cluster, and plans.
+/// Opens and test-restores the backup, observes the cluster, and plans.
 pub async fn make_restore(
     session: &Session,
     backup: &str,
@@ -114,7 +114,7 @@ pub async fn make_restore(
     session.plan_restore_with_bump(backup, begin, bump_revision, events).await.map_err(|error| named(error, session))
 }
 
-/// Restores, as planned.
+/// Executes a restore plan.
 pub async fn execute_restore(
     session: &Session,
     (plan, again): (&Plan, &Again),
@@ -126,15 +126,15 @@ pub async fn execute_restore(
     session.execute_restore(plan, live, stop, &events).await.map_err(|error| named(error, session))
 }
 
-/// Looks at the cluster, and plans the way back.
+/// Observes the cluster, and plans a rollback.
 pub async fn make_rollback(session: &Session, asked: &Asked, events: Events<'_>) -> Result<RollbackPlanned, Failure> {
     session.plan_rollback(asked, events).await.map_err(|error| named(error, session))
 }
 
-/// A look that takes longer than a moment says what it waits for, and for how long.
+/// Awaits an observation. If it is slow, reports what it is waiting for and the timeout.
 pub async fn patiently<T>(screen: &Screen, reporter: &Reporter, patience: String, look: impl Future<Output = T>) -> T {
     const MOMENT: Duration = Duration::from_millis(500);
-    /// In a pipe or in CI.
+    /// The further delay before printing a line to a pipe or a CI log.
     const WORTH_A_LINE: Duration = Duration::from_secs(2);
     let mut look = std::pin::pin!(look);
     tokio::select! {
@@ -142,22 +142,22 @@ pub async fn patiently<T>(screen: &Screen, reporter: &Reporter, patience: String
         done = &mut look => return done,
         () = tokio::time::sleep(MOMENT) => {}
     }
-    let what = format!("looks at the members; waits {patience}");
+    let what = format!("checking the members; waiting {patience}");
     if screen.format == Format::Human && screen.terminal.kind == TerminalKind::Live {
-        // Heard before there is a line that could be left.
+        // Install the handler before drawing a line that Ctrl-C could leave behind.
         let interrupts = interrupts_before_all();
         reporter.event(&Event::takes_time(StepId(0), what, None));
         tokio::select! {
             biased;
             done = &mut look => return done,
             () = first_of(interrupts) => {
-                // The prompt of the shell would stand in the line that was live.
+                // Otherwise the shell prompt would appear on the live line.
                 reporter.close();
                 std::process::exit(128 + SignalKind::interrupt().as_raw_value());
             }
         }
     }
-    // Not to standard output, which may be for a program.
+    // Use standard error, because a program may be parsing standard output.
     tokio::select! {
         biased;
         done = &mut look => done,
@@ -168,10 +168,11 @@ pub async fn patiently<T>(screen: &Screen, reporter: &Reporter, patience: String
     }
 }
 
-/// Whether anybody waits for signals already: then a run is under way, or on its way, and has its own end.
+/// Whether signal handlers are already installed. If so, a run is active or about to start, and handles its own
+/// shutdown.
 static SIGNALS_ARE_HEARD: AtomicBool = AtomicBool::new(false);
 
-/// Ctrl-C while nothing is done yet that would need an end.
+/// Listens for Ctrl-C, unless a run already handles signals.
 fn interrupts_before_all() -> Option<Signal> {
     if SIGNALS_ARE_HEARD.load(Ordering::Relaxed) { None } else { signal(SignalKind::interrupt()).ok() }
 }
@@ -185,18 +186,18 @@ async fn first_of(signals: Option<Signal>) {
     std::future::pending().await
 }
 
-/// Looks once: each member as it is.
+/// Observes the status of each member once.
 pub async fn status(session: &Session) -> Result<Status, Failure> {
     session.status().await.map_err(|error| named(error, session))
 }
 
-/// Looks once: what is not as it is declared.
+/// Checks for drift once.
 pub async fn drift(session: &Session) -> Result<Drift, Failure> {
     session.drift().await.map_err(|error| named(error, session))
 }
 
-/// The session of a saved plan. Certificates that the spec read from files are not in a plan: then the spec is read
-/// again, with what it was given then, and must declare the same.
+/// Opens a session for a saved plan. A plan does not contain certificates that the spec read from files. In that case
+/// the spec is read again with the original options, and must declare the same cluster.
 pub fn open_for_saved(context: &Context, plan: &Plan) -> Result<Session, Failure> {
     if plan.declared.has_sealed() {
         let mut context = context.clone();
@@ -207,7 +208,7 @@ pub fn open_for_saved(context: &Context, plan: &Plan) -> Result<Session, Failure
     Session::of_saved(plan).map_err(|error| failure(error, context))
 }
 
-/// Looks at the cluster again. A plan that does not fit any more is refused, with the differences.
+/// Observes the cluster again. Refuses a stale plan, and lists the differences.
 pub async fn open_saved(session: &Session, plan: &Plan, events: Events<'_>) -> Result<Live, Failure> {
     session.reopen(plan, events).await.map_err(|error| match named(error, session) {
         Failure::Stale { differences, .. } => {
@@ -217,7 +218,7 @@ pub async fn open_saved(session: &Session, plan: &Plan, events: Events<'_>) -> R
     })
 }
 
-/// Does what the plan says.
+/// Executes a plan.
 pub async fn execute(
     session: &Session,
     (plan, again): (&Plan, &Again),
@@ -229,11 +230,11 @@ pub async fn execute(
     session.execute(plan, live, stop, &events).await.map_err(|error| named(error, session))
 }
 
-/// The signals that a command gets, through all of its runs. The first brings the step in hand to a safe end; the second
-/// ends the program at once, and says in which state each member was left.
+/// Handles signals across all runs of a command. The first signal stops the current step at a safe point. The second
+/// exits immediately, and reports the state of each member.
 pub struct Signals {
     stop: StopSignal,
-    /// Of the run that is under way.
+    /// The summary of the active run, printed on a forced exit.
     words: Arc<Mutex<Option<LastWords>>>,
 }
 
@@ -244,17 +245,17 @@ impl Signals {
         Ok(Self { stop: stop_on_signals(&words)?, words })
     }
 
-    /// What has a value once an end was asked for.
+    /// Returns a channel that holds the signal's name once a stop is requested.
     pub fn stop(&self) -> StopSignal {
         self.stop.clone()
     }
 
-    /// The signal that asked for an end.
+    /// Returns the signal that requested a stop, if any.
     pub fn asked(&self) -> Option<String> {
         self.stop.borrow().clone()
     }
 
-    /// Waits so long, or until a signal asks for an end: that one.
+    /// Sleeps for the given duration. Returns early with the signal's name if a stop is requested.
     pub async fn rest(&self, span: Duration) -> Option<String> {
         let mut stop = self.stop.clone();
         tokio::select! {
@@ -263,7 +264,7 @@ impl Signals {
         }
     }
 
-    /// For a run: what stops it, and its events on their way, with what has to be known should the second signal come.
+    /// Returns a run's stop signal, and an event handler that also records what to report after a second signal.
     fn of_run<'a>(
         &'a self,
         session: &'a Session,
@@ -285,7 +286,7 @@ impl Signals {
         (self.stop.clone(), remembered)
     }
 
-    /// The run is over: a signal that comes now has nothing to tell of it.
+    /// Marks the run as finished, so that a later signal prints nothing about it.
     pub fn run_is_over(&self) {
         *self.words() = None;
     }
@@ -295,12 +296,13 @@ impl Signals {
     }
 }
 
-/// Takes one backup now, and verifies it.
+/// Takes a backup and verifies it.
 pub async fn take_backup(session: &Session, stop: StopSignal, events: Events<'_>) -> Result<BackupSummary, Failure> {
     session.backup(stop, events).await.map_err(|error| named(error, session))
 }
 
-/// The same signal within this time is the same request: `timeout` signals its command, and then the command's group.
+/// A repeat of the same signal within this window counts as one request, because `timeout` signals both its command and
+/// the process group.
 const ONE_REQUEST: Duration = Duration::from_millis(500);
 
 fn stop_on_signals(words: &Arc<Mutex<Option<LastWords>>>) -> Result<StopSignal, Failure> {
@@ -308,8 +310,9 @@ fn stop_on_signals(words: &Arc<Mutex<Option<LastWords>>>) -> Result<StopSignal, 
     let kinds =
         [(SignalKind::interrupt(), "SIGINT"), (SignalKind::terminate(), "SIGTERM"), (SignalKind::hangup(), "SIGHUP")];
     for (kind, name) in kinds {
-        let mut signals = signal(kind)
-            .map_err(|error| Failure::ruled(CommandRule::MachineFit, format!("cannot wait for {name}: {error}")))?;
+        let mut signals = signal(kind).map_err(|error| {
+            Failure::ruled(CommandRule::MachineFit, format!("cannot install a handler for {name}: {error}"))
+        })?;
         let (sender, words) = (sender.clone(), words.clone());
         tokio::spawn(async move {
             let mut came: Option<Instant> = None;
@@ -320,7 +323,7 @@ fn stop_on_signals(words: &Arc<Mutex<Option<LastWords>>>) -> Result<StopSignal, 
                 came = Some(Instant::now());
                 let second = sender.borrow().is_some();
                 if second && name != "SIGHUP" {
-                    // Held to the end: a run that goes on until then says nothing below these words.
+                    // Hold the lock until exit, so that the run cannot print anything after this summary.
                     let words = words.lock().unwrap_or_else(PoisonError::into_inner);
                     if let Some(words) = words.as_ref() {
                         let terminal = Terminal::of_stderr(None);
@@ -359,7 +362,7 @@ pub fn failure_of(error: SessionError) -> Failure {
         SessionError::Refused(refusals) => Failure::Refused { cluster: String::new(), refusals },
         error => {
             let told = error.told();
-            // What names its own rule was taken out above.
+            // Errors that carry their own rule were handled above.
             let rule = error.rule().unwrap_or(CommandRule::StepDone);
             Failure::Ruled { rule, message: told.seen, todo: told.todo }
         }

@@ -1,4 +1,4 @@
-//! `quorate show FILE`: a saved plan, as it was shown when it was made, or for a pull request.
+//! `quorate show FILE`: prints a saved plan as it was first shown, or as Markdown for a pull request.
 
 use super::args::ShowArgs;
 use super::context::Screen;

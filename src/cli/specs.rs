@@ -1,4 +1,4 @@
-//! From the command line to the spec: what `validate` and `fmt` ask.
+//! Connects the command line to the spec module, mainly for `validate` and `fmt`.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -14,7 +14,7 @@ use crate::plan::{Slip, slips_of_settings};
 use crate::spec::{self, Diagnostic, Diagnostics, GivenOnLine, Inputs, Names, OptionName, Takes, UnfitSetting};
 use crate::units::{Minor, Version, has_extension};
 
-/// Checks the spec; talks to no host. Says what is worth knowing.
+/// Validates the spec without contacting any host, and returns its warnings.
 pub fn check(context: &Context) -> Result<Vec<Diagnostic>, Failure> {
     let mut inputs = inputs(context)?;
     inputs.names.unfit = Some(unfit);
@@ -28,11 +28,11 @@ fn latest(minor: Minor) -> Option<Version> {
     KNOWN.as_ref()?.latest(minor).cloned()
 }
 
-/// The settings that a version would not start with.
+/// Returns the settings that would prevent this version from starting.
 fn unfit(settings: &BTreeMap<String, String>, version: &Version) -> Vec<UnfitSetting> {
     let Some(known) = KNOWN.as_ref().filter(|_| !settings.is_empty()) else { return Vec::new() };
     let slips = slips_of_settings(settings, version, known).into_iter();
-    // An option that no version has may be of a build of its own: whether members have it, a plan looks.
+    // An option that no known version has may belong to a custom build. The planner checks whether the members have it.
     let slips = slips.filter(|slip| known.flag(&slip.option).is_some());
     let as_unfit = |Slip { option, must, fix, .. }: Slip| {
         let is_value = known.has_flag(&option, version);
@@ -43,12 +43,12 @@ fn unfit(settings: &BTreeMap<String, String>, version: &Version) -> Vec<UnfitSet
     slips.map(as_unfit).collect()
 }
 
-/// What is wrong with a spec.
+/// Wraps spec diagnostics in a failure.
 pub fn failure(found: Vec<Diagnostic>) -> Failure {
     Failure::Spec(reports(found))
 }
 
-/// A path as the shell would have given it: behind a "=" it leaves `~/` alone.
+/// Expands a leading `~/`, which the shell does not do after an "=".
 pub fn at_home(path: &Path) -> PathBuf {
     let home = std::env::var_os("HOME").filter(|home| Path::new(home).is_absolute());
     match (path.strip_prefix("~"), home) {
@@ -57,7 +57,7 @@ pub fn at_home(path: &Path) -> PathBuf {
     }
 }
 
-/// The text of one file in the usual form. `name` is for messages.
+/// Formats the text of one file. `name` is used in messages.
 pub fn format(name: &str, text: &str) -> Result<String, Failure> {
     spec::format(text).map_err(|mut wrong| {
         if holds_values(name) {
@@ -70,12 +70,12 @@ pub fn format(name: &str, text: &str) -> Result<String, Failure> {
     })
 }
 
-/// What one file holds, as text.
+/// Decodes a file's content as text.
 pub fn text_of(name: &str, bytes: Vec<u8>) -> Result<String, Failure> {
     spec::text_of(bytes).map_err(|wrong| failure_in(name, wrong))
 }
 
-/// Whether a file is one of variable values, of which some may be secret: its lines are shown nowhere.
+/// Returns whether this is a variable file. Its lines are never shown, because the values may be sensitive.
 pub fn holds_values(name: &str) -> bool {
     ["hclvars", "tfvars"].iter().any(|extension| has_extension(Path::new(name), extension))
 }
@@ -90,9 +90,9 @@ fn failure_in(name: &str, mut wrong: Vec<Diagnostic>) -> Failure {
     failure(wrong)
 }
 
-/// As the view takes them. Files below the current folder are called as a person there calls them.
+/// Converts diagnostics for the view, with paths relative to the current directory.
 pub fn reports(mut found: Vec<Diagnostic>) -> Vec<miette::Report> {
-    // Only for messages: without it, names stay as long as they are.
+    // Only used in messages: on failure, paths stay absolute.
     let here = std::env::current_dir().unwrap_or_default();
     for place in found.iter_mut().filter_map(|one| one.place.as_mut()) {
         if let Ok(short) = Path::new(&place.file).strip_prefix(&here) {
@@ -102,12 +102,12 @@ pub fn reports(mut found: Vec<Diagnostic>) -> Vec<miette::Report> {
     found.into_iter().map(miette::Report::new).collect()
 }
 
-/// What was given to the variables of the spec.
+/// Returns the variable inputs of the spec.
 pub fn inputs(context: &Context) -> Result<Inputs, Failure> {
     inputs_of(&context.inputs, context.environment.clone())
 }
 
-/// Options of etcd, as the spec holds `settings` against them.
+/// Returns the etcd options that `settings` is validated against.
 fn options() -> Vec<OptionName> {
     let takes = |kind: &str| match kind {
         "bool" => Takes::Bool,
@@ -119,7 +119,7 @@ fn options() -> Vec<OptionName> {
     option_types().into_iter().map(|(name, kind)| OptionName { name, takes: takes(kind) }).collect()
 }
 
-/// The same, of what a command line gives and an environment.
+/// Builds the spec's inputs from command-line options and an environment.
 pub fn inputs_of(given: &[VariableInput], env: Vec<(String, String)>) -> Result<Inputs, Failure> {
     let names =
         Names { options: options(), checks: Check::that_may_be_ignored().collect(), unfit: None, latest: Some(latest) };

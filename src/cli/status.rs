@@ -1,4 +1,4 @@
-//! `quorate status`: the cluster as it is right now.
+//! `quorate status`: shows the current state of the cluster.
 
 use super::again;
 use super::context::{Context, Format};

@@ -1,4 +1,4 @@
-//! What is wrong with a line that was typed, in the shape of all errors: what was seen, and what to do.
+//! Converts command-line errors to the standard form: a message and hints.
 
 use std::ffi::OsString;
 use std::path::Path;
@@ -12,60 +12,67 @@ use super::var_flag;
 use crate::session::CommandRule;
 use crate::spec::{did_you_mean, listed, quoted};
 
-/// Options that people type by habit, because Terraform has them; each with what does it here.
+/// Options that users know from Terraform, each with a hint about quorate's equivalent.
 const ELSEWHERE: [(&str, &str); 10] = [
     (
         "target",
-        "a cluster is taken from version to version as a whole; to stop on the way: -until=MINOR, or hold_before in the \
-         `rollout` block",
+        "a cluster is always upgraded as a whole; to stop partway, use -until=MINOR, or hold_before in the `rollout` \
+         block",
     ),
-    ("yes", "`-auto-approve` asks nobody"),
-    ("dry-run", "`quorate plan` shows what would be done, and changes nothing"),
-    ("watch", "`quorate drift -every=1m` looks again and again"),
-    ("parallelism", "members are taken one at a time: the others hold quorum meanwhile"),
-    ("lock", "a run always takes its locks; `quorate unlock` takes away one that was left behind"),
-    ("lock-timeout", "a run does not wait for a lock: it says who holds it"),
-    ("refresh", "each plan looks at the cluster anew"),
-    ("refresh-only", "`quorate drift` looks, and changes nothing"),
-    ("destroy", "quorate takes no cluster away; `quorate clean` removes what it left on the hosts"),
+    ("yes", "use `-auto-approve` to skip approval"),
+    ("dry-run", "run `quorate plan` to preview the changes"),
+    ("watch", "run `quorate drift -every=1m` to check repeatedly"),
+    ("parallelism", "members are always changed one at a time, so that the others keep quorum"),
+    ("lock", "locking cannot be disabled; run `quorate unlock` to remove a stale lock"),
+    ("lock-timeout", "a run does not wait for a lock; it fails and reports the holder"),
+    ("refresh", "every plan observes the live cluster"),
+    ("refresh-only", "run `quorate drift` to check the cluster without changing it"),
+    ("destroy", "quorate does not destroy clusters; run `quorate clean` to remove its leftover files from the hosts"),
 ];
 
-/// Commands that people know from other tools, and what does it here.
+/// Commands that users know from other tools, each with a hint about quorate's equivalent.
 const COMMANDS_ELSEWHERE: [(&str, &str); 10] = [
-    ("start", "`quorate apply` starts members that are down"),
+    ("start", "run `quorate apply` to start members that are down"),
     (
         "restart",
-        "`quorate apply` starts members that are down; one that runs is restarted by what runs it, as by `systemctl restart`",
+        "run `quorate apply` to start members that are down; restart a running member with its service manager, such \
+         as `systemctl restart`",
     ),
     (
         "init",
-        "nothing has to be prepared: write a spec (`quorate import` does it for a cluster that runs), then `quorate plan`",
+        "no initialization is needed: write a spec (or generate one from a running cluster with `quorate import`), \
+         then run `quorate plan`",
     ),
-    ("destroy", "quorate takes no cluster away: stop its members and remove their data yourself"),
-    ("upgrade", "declare the new version in the spec, then `quorate apply`"),
+    ("destroy", "quorate does not destroy clusters; stop the members and remove their data manually"),
+    ("upgrade", "set the new version in the spec, then run `quorate apply`"),
     (
         "downgrade",
-        "declare the older version in the spec, then `quorate apply`; `quorate rollback` undoes the last upgrade",
+        "set the older version in the spec, then run `quorate apply`; or run `quorate rollback` to undo the last \
+         upgrade",
     ),
-    ("refresh", "each plan looks at the cluster anew; `quorate status` shows what it sees"),
-    ("output", "`quorate status -json` has addresses, versions and all else"),
-    ("state", "`quorate runs` and `quorate backup list` show what is kept; the cluster itself is looked at each time"),
-    ("snapshot", "`quorate backup` takes one, and verifies it"),
+    ("refresh", "every plan observes the live cluster; run `quorate status` to see its state"),
+    ("output", "run `quorate status -json` for addresses, versions and other details"),
+    (
+        "state",
+        "run `quorate runs` or `quorate backup list` to see stored records; the cluster's state is always observed \
+         live",
+    ),
+    ("snapshot", "run `quorate backup` to take and verify a snapshot"),
 ];
 
-/// `argv` is the line that clap refused, with the program's name.
+/// `argv` is the command line that clap rejected, including the program name.
 pub fn failure(error: &clap::Error, argv: &[OsString]) -> Failure {
     let typed = Typed::of(argv);
     let (message, mut todo) = typed.told(error);
-    todo.push(format!("`{} -help` shows what can be written", typed.name));
+    todo.push(format!("run `{} -help` for usage", typed.name));
     Failure::Ruled { rule: CommandRule::CommandLine, message, todo }.told_with(&super::again::program(typed.chdir()))
 }
 
-/// No command goes by this name; `names` are of those that could have been meant.
+/// The error for an unknown command. `names` are the candidates to suggest.
 pub fn no_command(typed: &str, names: &[&str]) -> Failure {
     let mut todo = meant(typed, names.iter().copied());
-    todo.push("`quorate help` lists all commands".to_owned());
-    Failure::Ruled { rule: CommandRule::CommandLine, message: format!("there is no command {}", quoted(typed)), todo }
+    todo.push("run `quorate help` to list all commands".to_owned());
+    Failure::Ruled { rule: CommandRule::CommandLine, message: format!("unknown command {}", quoted(typed)), todo }
 }
 
 fn meant<'a>(typed: &str, names: impl IntoIterator<Item = &'a str>) -> Vec<String> {
@@ -76,12 +83,12 @@ fn suggest(near: &str) -> String {
     format!("did you mean {near}?")
 }
 
-/// The command that a line is for, as far as it was typed right.
+/// The command that a line refers to, as far as it could be recognized.
 struct Typed {
-    /// `quorate backup list`.
+    /// The full name, such as `quorate backup list`.
     name: String,
     command: Command,
-    /// All words of it.
+    /// All arguments of the line.
     line: Vec<String>,
 }
 
@@ -105,7 +112,7 @@ impl Typed {
         typed
     }
 
-    /// An option of the command, and the word behind it where it takes one.
+    /// Returns the option with the value that follows it, if it takes one.
     fn with_value(&self, option: &str) -> String {
         let takes_value = |one: &Arg| one.get_long() == option.strip_prefix("--") && one.get_action().takes_values();
         match self.line.iter().skip_while(|word| *word != option).nth(1) {
@@ -114,7 +121,7 @@ impl Typed {
         }
     }
 
-    /// Whether a word is a command or an option, here or in another tool, or a near miss of an option.
+    /// Returns whether a word is a command or option of quorate or another tool, or a misspelled option.
     fn knows(&self, word: &str) -> bool {
         let option = word.strip_prefix("--").and_then(|option| option.split([' ', '=', '[']).next());
         let is_global = |option| args::command().get_arguments().any(|known| known.get_long() == Some(option));
@@ -122,13 +129,13 @@ impl Typed {
             || option.is_some_and(|option| is_global(option) || !self.instead(option).is_empty())
     }
 
-    /// The folder of `-chdir`.
+    /// Returns the value of `-chdir`.
     fn chdir(&self) -> Option<&Path> {
         let apart = || self.line.iter().skip_while(|word| *word != "--chdir").nth(1).map(String::as_str);
         self.line.iter().find_map(|word| word.strip_prefix("--chdir=")).or_else(apart).map(Path::new)
     }
 
-    /// What was seen, and what to do about it.
+    /// Returns the error message and its hints.
     fn told(&self, error: &clap::Error) -> (String, Vec<String>) {
         let text = |kind| texts(error, kind).into_iter().next().unwrap_or_default();
         let (argument, name) = (text(ContextKind::InvalidArg), &self.name);
@@ -154,53 +161,50 @@ impl Typed {
                 Some(option) if self.command.get_arguments().any(|known| known.get_long() == Some(option)) => {
                     let typed = self.line.iter().find(|word| word.split('=').next() == Some(argument.as_str()));
                     let typed = match (option, typed) {
-                        // Whether it is secret, only the spec could tell.
+                        // Only the spec knows whether the value is sensitive.
                         ("var", _) => "--var NAME=VALUE".to_owned(),
                         (_, Some(typed)) if *typed != argument => typed.clone(),
                         _ => self.with_value(&argument),
                     };
                     let (option, typed) = (with_one_dash(&argument), with_one_dash(&typed));
-                    (
-                        format!("{option} stands before the command"),
-                        vec![format!("write it after that: `{name} {typed}`")],
-                    )
+                    (format!("{option} must come after the command"), vec![format!("run `{name} {typed}`")])
                 }
                 Some(option) => {
                     (format!("{name} has no option {}", quoted(&with_one_dash(&argument))), self.instead(option))
                 }
-                None => (format!("{name} does not take {}", quoted(&argument)), vec![]),
+                None => (format!("{name} does not accept the argument {}", quoted(&argument)), vec![]),
             },
             ErrorKind::InvalidValue | ErrorKind::ValueValidation => {
                 let (argument, value) = (plain(&argument), text(ContextKind::InvalidValue));
                 let (value, known) =
                     (if value.is_empty() { value } else { quoted(&value) }, texts(error, ContextKind::ValidValue));
                 let message = match std::error::Error::source(error).map(ToString::to_string) {
-                    _ if value.is_empty() => format!("{argument} needs a value, and none was given"),
+                    _ if value.is_empty() => format!("{argument} requires a value"),
                     Some(why) if why.contains(&value) => format!("{argument}: {why}"),
                     Some(why) => format!("{argument} cannot be {value}: {why}"),
                     None => format!("{argument} cannot be {value}"),
                 };
                 let known = listed(known.iter().map(String::as_str));
-                (message, if known.is_empty() { vec![] } else { vec![format!("one of these: {known}")] })
+                (message, if known.is_empty() { vec![] } else { vec![format!("use one of: {known}")] })
             }
             ErrorKind::TooManyValues => {
                 let value = quoted(&text(ContextKind::InvalidValue));
-                (format!("{} takes no value, and {value} was given", plain(&argument)), vec![])
+                (format!("{} takes no value, but {value} was given", plain(&argument)), vec![])
             }
             ErrorKind::MissingRequiredArgument => {
                 let missing: Vec<String> = texts(error, ContextKind::InvalidArg).iter().map(|one| plain(one)).collect();
-                (format!("{name} needs {}", listed(missing.iter().map(String::as_str))), vec![])
+                (format!("{name} requires {}", listed(missing.iter().map(String::as_str))), vec![])
             }
             ErrorKind::ArgumentConflict => {
                 let (one, others) = (plain(&rejected), texts(error, ContextKind::PriorArg));
                 let others: Vec<String> = others.iter().map(|one| plain(one)).collect();
                 match others.as_slice() {
-                    [] => (format!("{one} cannot be used with what else was given"), vec![]),
+                    [] => (format!("{one} cannot be used with the other arguments"), vec![]),
                     [same] if *same == one => (format!("{one} was given more than once"), vec![]),
                     _ => (format!("{one} cannot be used with {}", listed(others.iter().map(String::as_str))), vec![]),
                 }
             }
-            // Rare ones, in clap's words: their first line, which says what was seen.
+            // For rare errors, use the first line of clap's message.
             _ => {
                 let all = error.to_string();
                 let first = all.lines().next().unwrap_or_default();
@@ -209,7 +213,7 @@ impl Typed {
         }
     }
 
-    /// What does it here, for an option that other tools have; else one that looks like it.
+    /// Returns the hint for another tool's option, or otherwise suggests a similar option.
     fn instead(&self, option: &str) -> Vec<String> {
         match ELSEWHERE.iter().find(|(name, _)| *name == option) {
             Some((_, instead)) => vec![(*instead).to_owned()],
@@ -229,14 +233,14 @@ fn texts(error: &clap::Error, kind: ContextKind) -> Vec<String> {
     }
 }
 
-/// An argument as the documents write it: `HOST` for `[HOST]...`, `-out <FILE>` for `--out <FILE>`.
+/// Formats an argument as the documentation does: `HOST` for `[HOST]...`, `-out <FILE>` for `--out <FILE>`.
 fn plain(argument: &str) -> String {
     let is_option = argument.starts_with('-');
     let bare = argument.trim_end_matches("...").trim_matches(['[', ']', '<', '>']);
     if is_option { with_one_dash(argument) } else { bare.to_owned() }
 }
 
-/// Options as the documents write them; clap knows them with two dashes only.
+/// Rewrites options with one dash, as the documentation does. clap only knows them with two.
 pub fn with_one_dash(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     let mut before = ' ';
@@ -265,8 +269,8 @@ mod tests {
         let argv: Vec<OsString> = ["quorate", "--cluster=x", "status"].map(OsString::from).into();
         let error = args::command().try_get_matches_from(&argv).unwrap_err();
         let (seen, todo) = Typed::of(&argv).told(&error);
-        assert_eq!(seen, "-cluster stands before the command");
-        assert_eq!(todo, ["write it after that: `quorate status -cluster=x`"]);
+        assert_eq!(seen, "-cluster must come after the command");
+        assert_eq!(todo, ["run `quorate status -cluster=x`"]);
     }
 
     #[test]

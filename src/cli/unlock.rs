@@ -1,4 +1,4 @@
-//! `quorate unlock`: takes away the record that a holder of the state's lock left on another machine.
+//! `quorate unlock`: removes a stale state lock record left by another machine.
 
 use time::OffsetDateTime;
 
@@ -23,7 +23,7 @@ pub fn run(args: &UnlockArgs, context: &Context) -> Result<Exit, Failure> {
     match &seen {
         LockSeen::Free => {}
         LockSeen::Held(_) => return Err(lives()),
-        // A file system without locks that work.
+        // The file system's locks do not work.
         LockSeen::Left(holder) if is_here(holder) && holder.lives() => return Err(lives()),
         LockSeen::Left(holder) => {
             if !args.force && !is_here(holder) {
@@ -32,7 +32,7 @@ pub fn run(args: &UnlockArgs, context: &Context) -> Result<Exit, Failure> {
             if !records.state.clear_lock(holder)? {
                 return Err(Failure::ruled(
                     CommandRule::StateLock,
-                    "somebody took the lock meanwhile: nothing was changed",
+                    "another process took the lock in the meantime: nothing was changed",
                 ));
             }
             unlocked = true;
@@ -47,10 +47,11 @@ pub fn run(args: &UnlockArgs, context: &Context) -> Result<Exit, Failure> {
 }
 
 fn ask(context: &Context, holder: &Holder) -> Result<(), Failure> {
-    let todo = ["look there whether it still runs; if it does not: `quorate unlock -force`"];
-    approve::can_ask_for("unlock needs somebody who knows that the holder is gone", &todo, &context.screen)?;
+    let todo = ["check on that machine that the process has exited, then run `quorate unlock -force`"];
+    approve::can_ask_for("unlock requires confirmation that the lock holder has exited", &todo, &context.screen)?;
     let what = format!(
-        "Whether process {} still runs on {} cannot be seen from here. If it does, two runs could change the cluster at once.",
+        "Quorate cannot check whether process {} is still running on {}. If it is, two runs could change the cluster \
+         at the same time.",
         holder.pid, holder.controller
     );
     approve::ask_whether("Do you really want to unlock?", &what, "unlock", &context.screen)
@@ -59,7 +60,10 @@ fn ask(context: &Context, holder: &Holder) -> Result<(), Failure> {
 fn lives() -> Failure {
     Failure::Ruled {
         rule: CommandRule::StateLock,
-        message: "the holder of the lock lives: it is not taken away from it".to_owned(),
-        todo: vec!["wait until it has ended, or end it there: its lock goes with it, also after kill -9".to_owned()],
+        message: "the lock holder is still running, so the lock was not removed".to_owned(),
+        todo: vec![
+            "wait for that process to exit, or stop it; the lock is released when it exits, even after kill -9"
+                .to_owned(),
+        ],
     }
 }

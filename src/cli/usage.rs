@@ -1,4 +1,4 @@
-//! What the command line itself says: help, the version, and what is wrong with a line that was typed.
+//! Prints clap's own output: help, the version, and usage errors.
 
 use std::ffi::OsString;
 
@@ -9,7 +9,7 @@ use super::exit::Exit;
 use super::typed::{self, with_one_dash};
 use crate::view::Output;
 
-/// Help and the version go to standard output; everything else is an error. Clap's own code for it would be 2, which
+/// Prints help and the version to standard output, and everything else as an error. Avoids clap's exit code 2, which
 /// means "changes" here.
 pub fn show(error: &clap::Error, argv: &[OsString]) -> Exit {
     let help = || aligned(&error.render().to_string());
@@ -25,7 +25,7 @@ pub fn show(error: &clap::Error, argv: &[OsString]) -> Exit {
                 }
             }
         }
-        // The command was given alone: its help is the answer.
+        // The command was run without arguments, so print its help.
         ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand => {
             Output::stderr().write(&help());
             Exit::Error
@@ -34,7 +34,7 @@ pub fn show(error: &clap::Error, argv: &[OsString]) -> Exit {
     }
 }
 
-/// With one dash; what an option does stays in the column in which the lines below it go on.
+/// Rewrites options with one dash, and keeps their descriptions aligned with the continuation lines.
 fn aligned(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for line in text.split_inclusive('\n') {

@@ -1,4 +1,4 @@
-//! `quorate validate`: checks the spec, and talks to no host.
+//! `quorate validate`: checks the spec without contacting any host.
 
 use super::context::{Context, Format};
 use super::exit::Exit;

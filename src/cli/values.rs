@@ -1,4 +1,4 @@
-//! Asks for variables that have no value, where somebody is there to answer.
+//! Prompts for unset variables in an interactive session.
 
 use std::io::{BufRead as _, Read as _};
 
@@ -8,10 +8,11 @@ use super::failure::Failure;
 use super::{approve, specs};
 use crate::spec::{default_state_dir, unset_variables};
 
-/// A value that is typed is no longer than that.
+/// The maximum length of a typed value, in bytes.
 const LONGEST_VALUE: u64 = 64 * 1024;
 
-/// What is answered is as good as given by `-var`. Where nobody answers, the spec says what is missing.
+/// Prompts for each unset variable, and treats the answer like a `-var`. Without an answer, loading the spec reports
+/// the missing value.
 pub fn asked_for(mut context: Context) -> Result<Context, Failure> {
     if approve::nobody_to_ask(&context.screen).is_some() {
         return Ok(context);
@@ -28,7 +29,7 @@ pub fn asked_for(mut context: Context) -> Result<Context, Failure> {
     Ok(context)
 }
 
-/// Runs that lie in the usual folder are shown without the values.
+/// Skips the prompts if the default state directory exists, because its runs can be shown without the values.
 pub fn asked_for_runs(context: Context) -> Result<Context, Failure> {
     if default_state_dir(&context.dir).is_dir() { Ok(context) } else { asked_for(context) }
 }

@@ -7,7 +7,7 @@ use crate::session::CommandRule;
 
 pub const HINT: &str = "write each variable as one argument, in quotes if it has spaces: -var 'NAME=VALUE'";
 
-/// Splits `NAME=VALUE`. `number` says which `-var` of the command line this is.
+/// Splits `NAME=VALUE`. `number` is the position of this `-var` among those on the command line.
 pub fn split(text: &str, number: usize) -> Result<(&str, &str), Failure> {
     // Without this check, `-var "token c2VjcmV0=="` would be reported as an undeclared name.
     let is_name = |name: &str| hcl_edit::Ident::try_new(name).is_ok();

@@ -1,5 +1,6 @@
-//! What members were started with when somebody last approved of it: at the end of a run, by an `apply` with nothing to do, or at the
-//! first look of all. A spec declares few options, and nothing of an adopted unit: what else is changed by hand is told by this.
+//! The drift baseline: what each member was started with when that was last accepted, which happens at the end of a
+//! run, on an `apply` with no changes, or on the very first check. A spec declares few options and nothing about an
+//! adopted unit, so other manual changes are detected by comparing with this baseline.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,33 +17,33 @@ use crate::units::{MemberName, Sha256, Version};
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AsLeft {
     members: BTreeMap<MemberName, StartedWith>,
-    /// The newest run when somebody approved: whatever that one has changed is known.
+    /// The latest run at the time the baseline was accepted. The baseline includes that run's changes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     after_run: Option<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct StartedWith {
-    /// RFC 3339, UTC.
+    /// When this was first observed, in RFC 3339 format (UTC).
     pub(super) seen_at: String,
-    /// Of the unit file and its drop-ins.
+    /// The digest of the unit file and its drop-ins.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) unit_sha256: Option<Sha256>,
-    /// Options that etcd knows, and their values.
+    /// The options that etcd knows, with their values.
     options: BTreeMap<String, String>,
     /// The environment of the process could not be read, so `options` lacks what is set there.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     environment_unread: bool,
-    /// What it ran, and the digest of that.
+    /// The version and digest of the running binary.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     binary: Option<(Version, Sha256)>,
-    /// Where its peers reach it, by the cluster's list of members.
+    /// The member's peer URLs in the cluster's member list.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     peer_urls: Vec<String>,
 }
 
 impl StartedWith {
-    /// Of one that answers: of another, half of it is not known.
+    /// Returns `None` unless the member responds, because half of the facts would be unknown.
     fn of(member: &Surveyed<'_>, seen_at: &str, knowledge: &Knowledge) -> Option<Self> {
         let (facts, etcd) = (member.facts()?, member.etcd()?);
         let service = member.host()?.service();
@@ -76,13 +77,13 @@ fn peer_urls(member: &Surveyed<'_>) -> Vec<String> {
 }
 
 impl AsLeft {
-    /// What is seen now, and for members that cannot be seen what was known before.
+    /// Returns a baseline of the current observation. Members that cannot be observed keep their old entries.
     #[must_use]
     pub fn renewed(&self, inventory: &Inventory, knowledge: &Knowledge) -> Self {
         let survey = Survey::of(inventory);
         let seen = survey.members.iter().filter_map(|member| {
             let now = StartedWith::of(member, &inventory.taken_at, knowledge)?;
-            // The moment is that of the first look at it.
+            // Keep the time at which this state was first observed.
             let before = self.members.get(&member.view.name).filter(|before| before.is_same(&now));
             Some((member.view.name.clone(), before.cloned().unwrap_or(now)))
         });
@@ -91,19 +92,19 @@ impl AsLeft {
         Self { members, after_run: self.after_run.clone() }
     }
 
-    /// The same, after this run.
+    /// Records that the baseline was accepted after `run`.
     #[must_use]
     pub fn after(self, run: Option<String>) -> Self {
         Self { after_run: run.or(self.after_run), ..self }
     }
 
-    /// Whether somebody has approved of what this run left.
+    /// Returns whether the baseline was accepted after `run`.
     #[must_use]
     pub fn knows_of(&self, run: &str) -> bool {
         self.after_run.as_deref() == Some(run)
     }
 
-    /// The same, but what is known stays: nobody has approved of what is there now.
+    /// Adds entries for new members only. Existing entries stay, because their current state has not been accepted.
     #[must_use]
     pub fn with_new_members(&self, inventory: &Inventory, knowledge: &Knowledge) -> Self {
         let mut next = Self::default().renewed(inventory, knowledge);
@@ -112,7 +113,7 @@ impl AsLeft {
         next
     }
 
-    /// Members that are started otherwise than it was known.
+    /// Returns the members whose entries differ in `next`.
     pub fn changed<'a>(&'a self, next: &'a Self) -> impl Iterator<Item = &'a MemberName> {
         let differs = |(name, before): (&'a MemberName, &StartedWith)| {
             next.members.get(name).is_some_and(|now| !now.is_same(before)).then_some(name)
@@ -121,19 +122,19 @@ impl AsLeft {
     }
 }
 
-pub(super) const HOW: &str = "put it back as it was; or, if it is meant, `quorate apply` takes it as it is";
+pub(super) const HOW: &str = "revert the change, or run `quorate apply` to accept it if it is intended";
 
 pub(super) fn known<'a>(input: &'a Input<'_>, member: &Surveyed<'_>) -> Result<&'a StartedWith, String> {
     let as_left = input.memory.as_left.as_ref().and_then(|as_left| as_left.members.get(&member.view.name));
-    as_left.ok_or_else(|| "no look before this one is remembered".to_owned())
+    as_left.ok_or_else(|| "no baseline has been recorded yet".to_owned())
 }
 
-/// What it runs, by the digest: another build of the same version.
+/// Compares the running binary's digest with the baseline, to detect another build of the same version.
 pub fn binary(input: &Input<'_>, member: &Surveyed<'_>) -> Option<Vec<Words>> {
     let before = known(input, member).ok()?;
     let (version, then) = before.binary.as_ref()?;
     let now = member.running_sha256().filter(|_| member.etcd().is_some_and(|etcd| etcd.server_version == *version))?;
-    let declared = || format!("etcd {version} as it was on {}, sha256 {}", whole_second(&before.seen_at), then.short());
+    let declared = || format!("etcd {version} as of {}, sha256 {}", whole_second(&before.seen_at), then.short());
     let found = (*then != now).then(|| Words::new(declared(), format!("the process runs sha256 {}", now.short())));
     Some(found.into_iter().collect())
 }
@@ -142,15 +143,15 @@ pub fn at_peer_urls(input: &Input<'_>, member: &Surveyed<'_>) -> Judged {
     let before = known(input, member)?;
     let now = peer_urls(member);
     if before.peer_urls.is_empty() || now.is_empty() {
-        return Err("where its peers reach it is not known".to_owned());
+        return Err("its peer URLs are unknown".to_owned());
     }
     one((before.peer_urls != now).then(|| {
-        let declared = format!("{}, as on {}", before.peer_urls.join(", "), whole_second(&before.seen_at));
+        let declared = format!("{}, as of {}", before.peer_urls.join(", "), whole_second(&before.seen_at));
         Words::new(declared, now.join(", "))
     }))
 }
 
-/// Those that the spec declares are held against that.
+/// Compares a member's options with the baseline. Options that the spec declares are compared with the spec instead.
 pub fn options(input: &Input<'_>, member: &Surveyed<'_>, facts: &MemberFacts) -> Judged {
     let before = known(input, member)?;
     let now = options_of(facts, input.knowledge);
@@ -167,7 +168,7 @@ pub fn options(input: &Input<'_>, member: &Surveyed<'_>, facts: &MemberFacts) ->
         None => format!("{name} is not set"),
     };
     let differing = free.filter(|name| before.options.get(*name) != now.get(*name)).map(|name| {
-        let declared = format!("{}, as on {}", told(name, before.options.get(name)), whole_second(&before.seen_at));
+        let declared = format!("{}, as of {}", told(name, before.options.get(name)), whole_second(&before.seen_at));
         Words::new(declared, told(name, now.get(name))).about(name).todo(HOW)
     });
     Ok(differing.collect())

@@ -1,12 +1,12 @@
-//! What is new since those who are told of changes were last told.
+//! Works out what has changed since the last notification.
 
 use std::collections::BTreeMap;
 
 use crate::drift::{Check, Drift, Finding, Outcome};
 use crate::units::{ClusterName, MemberName};
 
-/// What makes a finding the same one in the next look, whatever its words are: a certificate that ends in 17 days is the
-/// one that ended in 18.
+/// Identifies a finding across checks, regardless of its wording. A certificate that expires in 17 days is the same
+/// finding as when it expired in 18.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Key {
     pub check: Check,
@@ -21,30 +21,30 @@ impl Key {
     }
 }
 
-/// What somebody was told last: the findings that there were, and whether there was a look at all.
+/// What a receiver was last notified of: the findings, and whether the check failed.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Heard {
     pub findings: BTreeMap<Key, Finding>,
-    /// Why nobody could look, where the last look failed.
+    /// The error, if the last check failed.
     pub failed: Option<String>,
 }
 
-/// Who was told what. What did not get through counts as not told: it is told after the next look.
+/// What each receiver has been notified of. A notification that was not delivered is sent again after the next check.
 #[derive(Debug, Clone, Default)]
 pub struct Told {
     pub cluster: Option<ClusterName>,
     pub webhook: Heard,
     pub alertmanager: Heard,
-    /// When each finding that is there now was first seen, RFC 3339.
+    /// When each current finding was first observed, in RFC 3339 format.
     pub since: BTreeMap<Key, String>,
 }
 
-/// What is to be told.
+/// The changes to notify a receiver of.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Change {
     pub appeared: Vec<Finding>,
     pub gone: Vec<Finding>,
-    /// Looks could be taken before, and now one could not, and why; or the other way round.
+    /// Whether checks have started to fail, or have recovered.
     pub sight: Sight,
 }
 
@@ -62,8 +62,9 @@ impl Change {
     }
 }
 
-/// What is known to be found after a look: what it found, and what was found before by checks that could not be made now. While a run is
-/// under way that is what was found before it: what a run changes is told once it has ended, as far as it is there still.
+/// Returns the current findings, plus earlier findings whose checks could not be run this time. While a run is in
+/// progress, returns the findings from before it: whatever the run changes is reported after it ends, if it still
+/// applies.
 #[must_use]
 pub fn known(before: &Heard, drift: &Drift) -> BTreeMap<Key, Finding> {
     if drift.under_way.is_some() {
@@ -78,7 +79,7 @@ pub fn known(before: &Heard, drift: &Drift) -> BTreeMap<Key, Finding> {
     open.chain(drift.findings.iter().map(|finding| (Key::of(finding), finding.clone()))).collect()
 }
 
-/// From what was told last to what was seen now. A look that failed says nothing of findings: they stay as they were.
+/// Compares the last notification with the latest check. A failed check leaves the findings as they were.
 #[must_use]
 pub fn change(heard: &Heard, looked: Result<&Drift, &str>) -> Change {
     let drift = match (looked, &heard.failed) {
@@ -105,7 +106,7 @@ pub fn change(heard: &Heard, looked: Result<&Drift, &str>) -> Change {
     }
 }
 
-/// What whoever was told of this look has heard.
+/// Returns a receiver's state after it has been notified of this check.
 #[must_use]
 pub fn heard(before: &Heard, looked: Result<&Drift, &str>) -> Heard {
     match looked {
@@ -149,7 +150,7 @@ mod tests {
         assert_eq!((change.appeared.len(), change.gone.len()), (1, 1));
     }
 
-    /// A member that is down for a moment tells nothing of its version: that it is another one than declared is not over.
+    /// A member that is briefly down does not report its version, so its version finding is not resolved.
     #[test]
     fn what_cannot_be_checked_stays_as_it_was() {
         let there = healthy("3.4.23").to("3.5.33");

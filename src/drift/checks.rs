@@ -1,14 +1,14 @@
-//! The checks, each under a name that stays. Those that the planner makes as well go by the planner's name for them.
+//! The drift checks and their stable names. A check that the planner also makes uses the planner's name.
 
 use serde::{Serialize, Serializer};
 
 use crate::plan::rules;
 use crate::units::{Rule, RuleKind};
 
-/// What is looked for. `quorate explain NAME` says more of each.
+/// A drift check. `quorate explain NAME` describes each one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Check {
-    // Of the cluster as a whole.
+    // Checks of the whole cluster.
     ClusterCreated,
     OneCluster,
     OneLeader,
@@ -24,7 +24,7 @@ pub enum Check {
     ReplacementUnderWay,
     RunFinished,
     BackupRecent,
-    // Of each member.
+    // Checks of each member.
     HostReachable,
     MemberFound,
     MemberHasData,
@@ -61,14 +61,14 @@ pub enum Check {
     MemberRestartable,
 }
 
-/// How soon somebody should look.
+/// How urgently a finding needs attention.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "DriftSeverity"))]
 #[serde(rename_all = "kebab-case")]
 pub enum Severity {
-    /// Not as declared; it works.
+    /// The cluster works, but differs from the spec.
     Warning,
-    /// Something does not work, or the next fault or restart would make it so.
+    /// Something is broken, or would break at the next failure or restart.
     Critical,
 }
 
@@ -82,12 +82,12 @@ impl Severity {
     }
 }
 
-/// What a finding says of a cluster.
+/// The kind of problem that a finding indicates.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Nature {
-    /// Something is not well, whatever is declared. `status` tells these.
+    /// The cluster is unhealthy, regardless of the spec. `status` shows these findings.
     Unwell,
-    /// It is another than the declared one.
+    /// The cluster differs from the spec.
     Undeclared,
 }
 
@@ -217,22 +217,23 @@ impl Check {
         self.about().2
     }
 
-    /// What is critical is always told.
+    /// Returns the names of the checks that a spec may ignore. Critical findings are always reported.
     pub fn that_may_be_ignored() -> impl Iterator<Item = &'static str> {
         Self::ALL.iter().filter(|check| check.severity() == Severity::Warning).map(|check| check.name())
     }
 
-    /// Whether a healthy cluster may break it for a moment: while a leader is elected, or a member ends.
+    /// Returns whether a healthy cluster may fail this check briefly, such as during a leader election or while a
+    /// member exits.
     #[must_use]
     pub const fn may_pass(self) -> bool {
         matches!(self, OneLeader | MembersHealthy | MemberAnswers)
     }
 
-    /// What `explain` says of it.
+    /// Returns the rule that `explain` shows for this check.
     #[must_use]
     pub fn rule(self) -> &'static Rule {
         let own = RULES.iter().find(|rule| rule.name == self.name());
-        // A test holds that each name has a rule.
+        // A test checks that every name has a rule.
         own.or_else(|| rules::find(self.name())).unwrap_or(&NO_RULE)
     }
 }
@@ -249,38 +250,41 @@ const fn rule(name: &'static str, what: &'static str, why: &'static str, fix: &'
     Rule { name, kind: RuleKind::Drift, what, why, fix }
 }
 
-/// The rules that only drift knows, by name; the others are the planner's.
+/// The rules of the drift-only checks, sorted by name. The other checks use the planner's rules.
 pub const RULES: &[Rule] = &[
     rule(
         "backup-recent",
-        "The newest backup is no older than `backup` of the `drift` block says.",
-        "What was written since is lost with the cluster.",
-        "Run `quorate backup`; see why the schedule did not.",
+        "The latest backup is no older than `backup` in the `drift` block allows.",
+        "If the cluster is lost, so is everything written since that backup.",
+        "Run `quorate backup`, and find out why the scheduled backup did not run.",
     ),
     rule(
         "binary-of-release",
-        "What a member runs, and the file that it is started from, are the `etcd` of the declared release, by digest.",
-        "A program that says the right version and is not that release was built or changed by somebody.",
-        "Find out where it came from; put the release's program there, and restart the member.",
+        "A member's running binary, and the file that it is started from, have the digest of the declared release's \
+         `etcd`.",
+        "A binary that reports the right version but differs from the release was rebuilt or modified.",
+        "Find out where the binary came from. Replace it with the release's binary and restart the member.",
     ),
     rule(
         "certificate-lasts",
-        "The certificates of a member last longer than `certificates` of the `drift` block says.",
-        "With an expired one, members and clients refuse to talk to it.",
-        "Renew it while it still holds.",
+        "A member's certificates remain valid for longer than `certificates` in the `drift` block requires.",
+        "Peers and clients refuse to connect to a member with an expired certificate.",
+        "Renew the certificate before it expires.",
     ),
     rule(
         "cluster-created",
-        "Some declared member has data.",
-        "Without any there is no cluster: it was never created, its creation was cut off, or all of its data is gone.",
-        "`quorate plan` tells which, and `quorate apply` creates a new one; where there was one, see that the disks are mounted, or \
-         `quorate restore` it.",
+        "At least one declared member has data.",
+        "Without data there is no cluster: it was never created, its creation was interrupted, or all of its data is \
+         lost.",
+        "Run `quorate plan` to see which case applies, and `quorate apply` to create a new cluster. If the cluster \
+         existed, check that the disks are mounted, or restore it with `quorate restore`.",
     ),
     rule(
         "cluster-version-follows",
-        "The cluster version is the minor that all members run.",
-        "Until it has moved an upgrade is not complete, and what the new minor brings is not there.",
-        "`quorate plan` shows what is left to do.",
+        "The cluster version is the minor version that all members run.",
+        "An upgrade is not complete, and the new version's features are unavailable, until the cluster version has \
+         changed.",
+        "Run `quorate plan` to see the remaining steps.",
     ),
     rule(
         "member-restartable",
@@ -290,46 +294,52 @@ pub const RULES: &[Rule] = &[
     ),
     rule(
         "member-running",
-        "Every declared member runs.",
-        "Each one that is down is one less that may fail.",
-        "See why it ended, in its log; where it has its data and is in the cluster's member list, `quorate apply` starts it.",
+        "Every declared member is running.",
+        "Each member that is down reduces the number of failures that the cluster can tolerate.",
+        "Check the member's log for why it exited. If it has its data and is in the cluster's member list, `quorate \
+         apply` starts it.",
     ),
     rule(
         "one-version",
         "All members run the same version.",
-        "A cluster of two versions is half upgraded: nothing of the new minor counts, and the way back is shorter by the hour.",
-        "`quorate plan` shows what is left to do.",
+        "A cluster with two versions is only partly upgraded. The new version's features are unavailable, and \
+         rolling back gets harder over time.",
+        "Run `quorate plan` to see the remaining steps.",
     ),
     rule(
         "options-unchanged",
-        "A member is started with the options that it had at the end of the last `apply`, or at the first look; declared ones are held \
-         against the spec.",
-        "What somebody changed on one member by hand makes it another one than the others, and nobody knows why.",
-        "Put it back as it was; or, if it is meant, `quorate apply` takes it as it is.",
+        "A member has the same startup options as at the end of the last `apply`, or at the first check. Declared \
+         options are compared with the spec instead.",
+        "A manual change makes one member differ from the others, with no record of why.",
+        "Revert the change, or run `quorate apply` to accept it if it is intended.",
     ),
     rule(
         "peer-urls-unchanged",
-        "The cluster's list of members has each at the peer URLs that it had at the end of the last `apply`, or at the first look.",
-        "At another URL its peers may reach nobody, or somebody else; it shows when they connect the next time.",
-        "`etcdctl member update ID --peer-urls=…` puts it back; if it is meant, `quorate apply` takes it as it is.",
+        "Each member has the same peer URLs in the member list as at the end of the last `apply`, or at the first \
+         check.",
+        "At another URL, its peers may reach nothing or the wrong server. That only shows when they next connect.",
+        "Revert the change with `etcdctl member update ID --peer-urls=…`, or run `quorate apply` to accept it if it \
+         is intended.",
     ),
     rule(
         "run-finished",
-        "The last run that was to change the cluster has succeeded, or the cluster is as declared all the same.",
-        "One that was held, interrupted or failed left the cluster between two states.",
-        "`quorate plan` shows what is left; `quorate runs show ID` tells what was done.",
+        "The last run that set out to change the cluster succeeded, or the cluster matches the spec anyway.",
+        "A paused, interrupted or failed run leaves the cluster in an intermediate state.",
+        "Run `quorate plan` to see the remaining steps, and `quorate runs show ID` to see what was done.",
     ),
     rule(
         "unit-unchanged",
-        "The unit of a member, and its drop-ins, are as they were at the end of the last `apply`, or at the first look.",
-        "Limits, restarts and the account of a member stand there: a change by hand shows when it is too late.",
-        "See `systemctl cat UNIT` on its host. Put it back as it was; or, if it is meant, `quorate apply` takes it as it is.",
+        "A member's unit and its drop-ins are the same as at the end of the last `apply`, or at the first check.",
+        "The unit sets a member's limits, restart policy and user account, so a manual change may not show until it \
+         is too late.",
+        "Check `systemctl cat UNIT` on the member's host. Revert the change, or run `quorate apply` to accept it if \
+         it is intended.",
     ),
     rule(
         "version-as-declared",
         "Every member runs the declared version.",
-        "Another one was never planned, or is not there yet.",
-        "`quorate plan` shows how to get there; or declare what runs.",
+        "A member with another version was changed outside a plan, or has not been upgraded yet.",
+        "Run `quorate plan` to see the steps to the declared version, or declare the version that is running.",
     ),
 ];
 
@@ -354,7 +364,7 @@ mod tests {
     fn every_rule_of_drift_is_one_of_its_checks_and_none_is_the_planners() {
         for rule in RULES {
             assert!(Check::ALL.iter().any(|check| check.name() == rule.name), "{}", rule.name);
-            assert!(rules::find(rule.name).is_none(), "{} twice", rule.name);
+            assert!(rules::find(rule.name).is_none(), "{} is defined twice", rule.name);
         }
     }
 }

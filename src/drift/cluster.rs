@@ -1,4 +1,4 @@
-//! The cluster as a whole: one cluster, one leader, one list of members, one version.
+//! Checks of the whole cluster: its ID, leader, member list and version.
 
 use std::collections::BTreeSet;
 
@@ -29,12 +29,13 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, judge: &mut Judge) {
     }
 }
 
-/// No declared member has any data, and each host was seen: that is told once, and not as so many members that are gone.
+/// Returns whether every host was reached and no declared member has data. That is reported once, not as a missing
+/// member on each host.
 pub fn is_without_data(survey: &Survey<'_>) -> bool {
     !survey.members.is_empty() && survey.members.iter().all(|member| has_data(member) == Some(false))
 }
 
-/// `None`: its host cannot be seen.
+/// Returns `None` if the member's host is unreachable.
 fn has_data(member: &Surveyed<'_>) -> Option<bool> {
     match member.standing {
         Standing::HostUnknown { .. } => None,
@@ -48,17 +49,17 @@ fn created(survey: &Survey<'_>) -> Judged {
         return Ok(Vec::new());
     }
     if !is_without_data(survey) {
-        return Err("not every host can be seen".to_owned());
+        return Err("some hosts are unreachable".to_owned());
     }
     let made = survey.members.iter().filter(|member| matches!(member.standing, Standing::NeverStarted { .. })).count();
     let found = match made {
-        0 => "nothing of any member is on its host".to_owned(),
-        made => format!("{made} of {} members are made, and none has ever had data", survey.members.len()),
+        0 => "no member exists on its host".to_owned(),
+        made => format!("{made} of {} members are installed, but none has ever had data", survey.members.len()),
     };
     one(Some(Words::new("a cluster whose members have data", found)))
 }
 
-/// `m1 3.1.20, m2 3.2.32`: those that serve the declared cluster.
+/// Formats a value for each member that serves the declared cluster, such as `m1 3.1.20, m2 3.2.32`.
 fn each(survey: &Survey<'_>, value: impl Fn(&EtcdFacts) -> String) -> String {
     each_of(survey.serving_together(), value)
 }
@@ -74,21 +75,22 @@ fn somebody_answers(survey: &Survey<'_>) -> Result<(), String> {
     if survey.anybody_serves() {
         return Ok(());
     }
-    // Those that could not be asked may serve others well.
+    // A member that could not be queried may still be serving other clients.
     let unasked = survey
         .members
         .iter()
         .find(|member| matches!(member.standing, Standing::Silent { kind, .. } if !kind.is_unresponsive()));
-    Err(unasked.map_or_else(|| "no member answers".to_owned(), host::silent))
+    Err(unasked.map_or_else(|| "no member responds".to_owned(), host::silent))
 }
 
-/// What is judged of the cluster is judged of those: a stranger has a finding of its own.
+/// Checks that some member serves the declared cluster. The cluster checks use only those members, and a member of
+/// another cluster gets its own finding.
 fn somebody_serves_it(survey: &Survey<'_>) -> Result<(), String> {
     somebody_answers(survey)?;
     if survey.cluster_id().is_some() {
         return Ok(());
     }
-    Err("members serve different clusters, and which of them is the declared one cannot be told".to_owned())
+    Err("the members serve different clusters, and it is unclear which is the declared one".to_owned())
 }
 
 fn one_cluster(survey: &Survey<'_>) -> Judged {
@@ -110,7 +112,7 @@ fn one_leader(survey: &Survey<'_>) -> Judged {
     if survey.leader().is_some() {
         return Ok(Vec::new());
     }
-    // One that is not declared, or whose host cannot be seen, leads as well as any.
+    // The leader may be a member that is not declared, or whose host is unreachable.
     let one_is_seen = survey.agreed(|etcd| etcd.leader).flatten().is_some();
     if one_is_seen && survey.holds_quorum() == Some(true) {
         return Ok(Vec::new());
@@ -121,13 +123,13 @@ fn one_leader(survey: &Survey<'_>) -> Judged {
     let found = if survey.holds_quorum() != Some(false) {
         sees
     } else {
-        format!("{serving} of {} voters answer, which is no quorum; {sees}", survey.voters())
+        format!("{serving} of {} voters respond, which is not a quorum; {sees}", survey.voters())
     };
-    let words = Words::new("all members see one leader, a member that answers", found);
+    let words = Words::new("all members see the same leader, and it responds", found);
     let down: Vec<&str> = survey.stopped().map(|member| member.view.name.as_str()).collect();
     one(Some(if survey.holds_quorum() == Some(false) && !down.is_empty() {
         words.todo(format!(
-            "bring back who is down ({}): once a quorum runs, it elects a leader by itself",
+            "start the members that are down ({}); once a quorum is running, it elects a leader automatically",
             down.join(", ")
         ))
     } else {
@@ -146,19 +148,19 @@ fn member_list_agreed(survey: &Survey<'_>) -> Judged {
         let names: Vec<String> = etcd.members.iter().map(|member| format!("{} {}", member.name, member.id)).collect();
         format!("lists [{}]", names.join(", "))
     };
-    one(differ.then(|| Words::new("all members list the same members", each(survey, list))))
+    one(differ.then(|| Words::new("all members report the same member list", each(survey, list))))
 }
 
-/// The list that all who serve the declared cluster agree on.
+/// Returns the member list, if all members that serve the declared cluster agree on it.
 pub fn agreed_list<'a>(survey: &Survey<'a>) -> Result<&'a [ListedMember], String> {
     somebody_serves_it(survey)?;
     let agreed = survey.agreed(|etcd| identities(&etcd.members)).is_some();
     let list = survey.serving_together().next().map(|(_, etcd)| etcd.members.as_slice());
-    list.filter(|_| agreed).ok_or_else(|| "members answer different member lists".to_owned())
+    list.filter(|_| agreed).ok_or_else(|| "the members report different member lists".to_owned())
 }
 
 fn told(listed: &ListedMember) -> String {
-    let name = if listed.name.is_empty() { "without a name" } else { listed.name.as_str() };
+    let name = if listed.name.is_empty() { "(unnamed)" } else { listed.name.as_str() };
     format!("{name} ({}) at {}", listed.id, listed.peer_urls.join(", "))
 }
 
@@ -166,10 +168,11 @@ fn declared_names(survey: &Survey<'_>) -> String {
     survey.members.iter().map(|member| member.view.name.as_str()).collect::<Vec<_>>().join(", ")
 }
 
-/// Members of the cluster that no block declares. One that has never started has no name yet and is told as that.
+/// Finds cluster members that the spec does not declare. A member that has never started has no name yet, and is
+/// reported by `member_started`.
 fn member_declared(survey: &Survey<'_>) -> Judged {
     let list = agreed_list(survey)?;
-    // Who does not serve the cluster, for it is down or serves another, is known by its name or its peer URLs.
+    // A member that is down, or serves another cluster, is identified by its name or its peer URLs.
     let is_elsewhere = |member: &Surveyed<'_>| member.etcd().is_none_or(|etcd| survey.is_stranger(etcd));
     let is_it = |member: &Surveyed<'_>, listed: &ListedMember| {
         member.view.name.as_str() == listed.name || member.entry_in(list).is_some_and(|entry| entry.id == listed.id)
@@ -195,8 +198,8 @@ fn member_started(survey: &Survey<'_>) -> Judged {
     Ok(never
         .map(|listed| {
             Words::new(
-                "every member of the list has started",
-                format!("member {} was added and has never started", told(listed)),
+                "every listed member has started",
+                format!("member {} was added but has never started", told(listed)),
             )
             .about(listed.id)
         })
@@ -210,7 +213,7 @@ fn names_unique(survey: &Survey<'_>) -> Judged {
     Ok(twice
         .map(|listed| {
             Words::new(
-                "each member has a name of its own",
+                "each member has a unique name",
                 format!("two members are named {}; one is {}", listed.name, told(listed)),
             )
             .about(listed.id)
@@ -221,7 +224,7 @@ fn names_unique(survey: &Survey<'_>) -> Judged {
 fn no_learner(survey: &Survey<'_>) -> Judged {
     let learners = agreed_list(survey)?.iter().filter(|listed| listed.is_learner);
     Ok(learners
-        .map(|listed| Words::new("all members vote", format!("{} is a learner", told(listed))).about(listed.id))
+        .map(|listed| Words::new("all members are voters", format!("{} is a learner", told(listed))).about(listed.id))
         .collect())
 }
 
@@ -229,13 +232,13 @@ fn no_alarm(survey: &Survey<'_>) -> Judged {
     somebody_serves_it(survey)?;
     let alarms: BTreeSet<_> = survey.serving_together().flat_map(|(_, etcd)| &etcd.alarms).collect();
     if alarms.is_empty() && survey.holds_quorum() == Some(false) {
-        return Err("the list of alarms comes through a quorum, and there is none".to_owned());
+        return Err("listing alarms requires a quorum, and there is none".to_owned());
     }
     let about = |id: MemberId| survey.listed_name(id).map_or_else(|| format!("member {id}"), str::to_owned);
     Ok(alarms
         .into_iter()
         .map(|alarm| {
-            Words::new("no alarm is raised", format!("{} on {}", alarm.kind, about(alarm.member)))
+            Words::new("no alarm is active", format!("{} on {}", alarm.kind, about(alarm.member)))
                 .about(format!("{} {}", alarm.kind, alarm.member))
                 .todo(cure_of_alarm(&alarm.kind))
         })
@@ -245,24 +248,26 @@ fn no_alarm(survey: &Survey<'_>) -> Judged {
 fn one_version(survey: &Survey<'_>) -> Judged {
     somebody_serves_it(survey)?;
     let differ = survey.agreed(|etcd| &etcd.server_version).is_none();
-    one(differ.then(|| Words::new("all members run one version", each(survey, |etcd| etcd.server_version.to_string()))))
+    one(differ
+        .then(|| Words::new("all members run the same version", each(survey, |etcd| etcd.server_version.to_string()))))
 }
 
-/// Where members run different minors it is behind some of them, as it has to be.
+/// Checks the cluster version. It is skipped while members run different minor versions, because the cluster version
+/// must then lag behind some of them.
 fn cluster_version(survey: &Survey<'_>) -> Judged {
     somebody_serves_it(survey)?;
     let Some(minor) = survey.agreed(|etcd| etcd.server_version.minor()) else {
-        return Err("members run different minors".to_owned());
+        return Err("the members run different minor versions".to_owned());
     };
     let of = |etcd: &EtcdFacts| etcd.cluster_version.as_ref().map(Version::minor);
     if survey.serving_together().all(|(_, etcd)| of(etcd) == Some(minor)) {
         return Ok(Vec::new());
     }
     let shown = |of: Option<Minor>| {
-        of.map_or_else(|| "says that it is not decided".to_owned(), |minor| format!("says {minor}"))
+        of.map_or_else(|| "reports that it is not decided".to_owned(), |minor| format!("reports {minor}"))
     };
     let found = match survey.agreed(of) {
-        Some(Some(minor)) => format!("all say {minor}"),
+        Some(Some(minor)) => format!("all report {minor}"),
         _ => each(survey, |etcd| shown(of(etcd))),
     };
     one(Some(Words::new(format!("cluster version {minor}, which all members run"), found)))
@@ -272,19 +277,23 @@ fn data_equal(survey: &Survey<'_>) -> Judged {
     somebody_serves_it(survey)?;
     let hashes: Vec<_> = survey.serving_together().filter_map(|(view, etcd)| Some((view, etcd.hash_kv?))).collect();
     let Some((_, first)) = hashes.first() else {
-        return Err("no member told a hash of its data".to_owned());
+        return Err("no member returned a hash of its data".to_owned());
     };
     let comparable = hashes.len() == survey.members.len()
         && hashes
             .iter()
             .all(|(_, hash)| hash.revision == first.revision && hash.compact_revision == first.compact_revision);
     if hashes.iter().all(|(_, hash)| hash.hash == first.hash) || !comparable {
-        return if comparable { Ok(Vec::new()) } else { Err("not all members told a hash at one revision".to_owned()) };
+        return if comparable {
+            Ok(Vec::new())
+        } else {
+            Err("not all members returned a hash at the same revision".to_owned())
+        };
     }
     let found =
         hashes.iter().map(|(view, hash)| format!("{} {:08x}", view.name, hash.hash)).collect::<Vec<_>>().join(", ");
     one(Some(Words::new(
-        "all members hold the same data",
+        "all members have the same data",
         format!("hashes at revision {} differ: {found}", first.revision),
     )))
 }

@@ -1,4 +1,4 @@
-//! Each member on its host: does it run, is it what is declared, would it come back.
+//! Checks of each member on its host: whether it is running, matches the spec, and would survive a restart.
 
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
@@ -49,7 +49,7 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, member: &Surveyed<'_>, judg
     take(Check::CertificateLasts, certificates(member, |certificate| lasts(input, certificate)));
 }
 
-/// When the certificates of all members end.
+/// Returns the expiry times of all members' certificates.
 pub fn certificate_ends(survey: &Survey<'_>) -> Vec<CertificateEnd> {
     let of = |member: &Surveyed<'_>| {
         let of_quorate = member.host().and_then(|host| host.client_certificate.as_ref());
@@ -68,12 +68,12 @@ pub fn certificate_ends(survey: &Survey<'_>) -> Vec<CertificateEnd> {
 }
 
 pub(super) fn host<'a>(member: &Surveyed<'a>) -> Result<&'a HostFacts, String> {
-    member.host().ok_or_else(|| "its host cannot be seen".to_owned())
+    member.host().ok_or_else(|| "its host is unreachable".to_owned())
 }
 
 pub(super) fn facts<'a>(member: &Surveyed<'a>) -> Result<&'a MemberFacts, String> {
     host(member)?;
-    member.facts().ok_or_else(|| "the member is not found on its host".to_owned())
+    member.facts().ok_or_else(|| "the member was not found on its host".to_owned())
 }
 
 fn etcd<'a>(member: &Surveyed<'a>) -> Result<&'a EtcdFacts, String> {
@@ -81,12 +81,12 @@ fn etcd<'a>(member: &Surveyed<'a>) -> Result<&'a EtcdFacts, String> {
     member.etcd().ok_or_else(|| silent(member))
 }
 
-/// Why nothing is known of what a member would answer.
+/// Returns why there is no response from a member.
 pub fn silent(member: &Surveyed<'_>) -> String {
     let text = match member.standing {
-        Standing::Silent { kind, .. } if kind.is_not_asked() => "etcd was not asked",
-        Standing::Silent { kind: FailureKind::Denied { .. }, .. } => "etcd does not let us ask",
-        _ => "etcd does not answer",
+        Standing::Silent { kind, .. } if kind.is_not_asked() => "etcd was not queried",
+        Standing::Silent { kind: FailureKind::Denied { .. }, .. } => "etcd denied access",
+        _ => "etcd does not respond",
     };
     text.to_owned()
 }
@@ -98,7 +98,7 @@ fn process<'a>(member: &Surveyed<'a>) -> Option<&'a EtcdProcess> {
 fn host_reachable(member: &Surveyed<'_>) -> Judged {
     match member.standing {
         Standing::HostUnknown { why } => {
-            one(Some(Words::new("its host can be looked at", why).with_hints(&member.view.failure.hints)))
+            one(Some(Words::new("its host is reachable", why).with_hints(&member.view.failure.hints)))
         }
         _ => Ok(Vec::new()),
     }
@@ -114,10 +114,10 @@ fn found(member: &Surveyed<'_>) -> Judged {
         .iter()
         .map(|process| format!("pid {} of {} runs {}", process.pid, process.owner(), process.exe))
         .collect();
-    let mut seen = vec!["no unit, process or folder of this member".to_owned()];
+    let mut seen = vec!["no unit, process or directory of this member".to_owned()];
     seen.extend(others);
     seen.extend(host.notes.iter().cloned());
-    one(Some(Words::new("the member is on its host", seen.join("; "))))
+    one(Some(Words::new("the member exists on its host", seen.join("; "))))
 }
 
 fn has_data(member: &Surveyed<'_>) -> Judged {
@@ -125,7 +125,7 @@ fn has_data(member: &Surveyed<'_>) -> Judged {
     let Standing::NeverStarted { facts } = member.standing else { return Ok(Vec::new()) };
     one(Some(Words::new(
         "the member has its data",
-        format!("it is configured, with no member data in {}", facts.data_dir.path),
+        format!("it is configured, but there is no member data in {}", facts.data_dir.path),
     )))
 }
 
@@ -137,16 +137,16 @@ fn running(member: &Surveyed<'_>) -> Judged {
     let host = host(member)?;
     let state = host.service().map(|service| format!("; {}", service.describe_stopped())).unwrap_or_default();
     let ended = host.ended.as_ref().map(|ended| format!(": {ended}")).unwrap_or_default();
-    one(Some(Words::new("the member runs", format!("no process of {} runs{ended}{state}", facts.binary.path))))
+    one(Some(Words::new("the member is running", format!("no {} process is running{ended}{state}", facts.binary.path))))
 }
 
 fn answers(member: &Surveyed<'_>) -> Judged {
     facts(member)?;
     match member.standing {
         Standing::Silent { why, kind: FailureKind::NoAnswer | FailureKind::Tls, .. } => {
-            one(Some(Words::new("a member that runs answers", why).with_hints(&member.view.failure.hints)))
+            one(Some(Words::new("a running member responds", why).with_hints(&member.view.failure.hints)))
         }
-        Standing::Stopped { .. } | Standing::NeverStarted { .. } => Err("it does not run".to_owned()),
+        Standing::Stopped { .. } | Standing::NeverStarted { .. } => Err("it is not running".to_owned()),
         _ => Ok(Vec::new()),
     }
 }
@@ -155,9 +155,9 @@ fn asked(member: &Surveyed<'_>) -> Judged {
     facts(member)?;
     match member.standing {
         Standing::Silent { why, kind, .. } if kind.is_not_asked() => {
-            one(Some(Words::new("a member that runs can be asked", why).todo(cure_of_not_asked(member))))
+            one(Some(Words::new("a running member can be queried", why).todo(cure_of_not_asked(member))))
         }
-        Standing::Stopped { .. } | Standing::NeverStarted { .. } => Err("it does not run".to_owned()),
+        Standing::Stopped { .. } | Standing::NeverStarted { .. } => Err("it is not running".to_owned()),
         _ => Ok(Vec::new()),
     }
 }
@@ -167,15 +167,17 @@ fn let_in(member: &Surveyed<'_>) -> Judged {
     match member.standing {
         Standing::Silent { kind: FailureKind::Denied { .. }, .. } | Standing::Serving { .. } => {}
         Standing::Silent { .. } => return Err(silent(member)),
-        _ => return Err("it does not run".to_owned()),
+        _ => return Err("it is not running".to_owned()),
     }
-    one(member.denial().map(|(seen, hints)| Words::new("the member lets us ask", seen).with_hints(hints)))
+    one(member
+        .denial()
+        .map(|(seen, hints)| Words::new("the member accepts quorate's requests", seen).with_hints(hints)))
 }
 
 fn healthy(member: &Surveyed<'_>) -> Judged {
-    // With an alarm on, members say that they are not healthy: that is told by itself.
+    // Members report themselves unhealthy while an alarm is active, and the alarm has its own finding.
     let said = etcd(member)?.unhealthy.as_ref().filter(|_| etcd(member).is_ok_and(|etcd| etcd.alarms.is_empty()));
-    one(said.map(|said| Words::new("the member is healthy", format!("it says {said}"))))
+    one(said.map(|said| Words::new("the member is healthy", format!("it reports {said}"))))
 }
 
 fn named(survey: &Survey<'_>, member: &Surveyed<'_>) -> Judged {
@@ -186,7 +188,7 @@ fn named(survey: &Survey<'_>, member: &Surveyed<'_>) -> Judged {
     };
     let name = member.view.name.as_str();
     let other = member.entry_in(list).filter(|listed| !listed.name.is_empty() && listed.name != name);
-    one(other.map(|listed| Words::new(name, format!("{} ({}) to etcd", listed.name, listed.id))))
+    one(other.map(|listed| Words::new(name, format!("etcd lists it as {} ({})", listed.name, listed.id))))
 }
 
 fn listed(survey: &Survey<'_>, member: &Surveyed<'_>) -> Judged {
@@ -198,7 +200,7 @@ fn listed(survey: &Survey<'_>, member: &Surveyed<'_>) -> Judged {
     one(member
         .entry_in(list)
         .is_none()
-        .then(|| Words::new(format!("{name} is a member"), "it is not in the cluster's list of members")))
+        .then(|| Words::new(format!("{name} is a member"), "it is not in the cluster's member list")))
 }
 
 fn quota_room(input: &Input<'_>, member: &Surveyed<'_>) -> Judged {
@@ -213,18 +215,18 @@ fn quota_room(input: &Input<'_>, member: &Surveyed<'_>) -> Judged {
     }))
 }
 
-/// A member whose disk is full ends, and does not start again.
+/// Checks the free disk space. A member whose disk is full exits and does not start again.
 fn disk_data(member: &Surveyed<'_>) -> Judged {
     let data = &facts(member)?.data_dir;
     if data.file_system == UNKNOWN_FILE_SYSTEM {
-        return Err("how much room its disk has is not known".to_owned());
+        return Err("its free disk space is unknown".to_owned());
     }
     one((data.free < DISK_HEADROOM).then(|| {
         Words::new(
-            format!("{DISK_HEADROOM} or more are free where {} is", data.path),
-            format!("{} are free: a member whose disk is full ends, and does not start again", data.free),
+            format!("at least {DISK_HEADROOM} free on the disk of {}", data.path),
+            format!("{} free; a member whose disk is full exits and does not start again", data.free),
         )
-        .todo(format!("free space on that disk, or give it more: {}", data.path))
+        .todo(format!("free up space on that disk, or enlarge it: {}", data.path))
     }))
 }
 
@@ -233,7 +235,7 @@ fn version(input: &Input<'_>, member: &Surveyed<'_>) -> Judged {
     one((runs != declared).then(|| Words::new(declared.to_string(), runs.to_string())))
 }
 
-/// A member that is down, and whose binary cannot start in its cluster.
+/// Detects a member that is down and whose binary is too old to start in its cluster.
 fn binary_too_old(input: &Input<'_>, survey: &Survey<'_>, member: &Surveyed<'_>) -> Option<Judged> {
     let cluster = crate::plan::steps::repair::too_old_for(member, survey, input.knowledge)?;
     let binary = &member.facts()?.binary;
@@ -241,39 +243,40 @@ fn binary_too_old(input: &Input<'_>, survey: &Survey<'_>, member: &Surveyed<'_>)
     Some(one(Some(Words::new(format!("{} is a {cluster} release", binary.path), found))))
 }
 
-/// What a restart would start is what runs.
+/// Checks that a restart would start the same binary that is running.
 fn binary_on_disk(member: &Surveyed<'_>) -> Judged {
     let binary = &facts(member)?.binary;
-    let Some(process) = process(member) else { return Err("it does not run".to_owned()) };
+    let Some(process) = process(member) else { return Err("it is not running".to_owned()) };
     if binary.path.is_empty() {
-        return Err("the account that quorate uses may not see which binary its process runs".to_owned());
+        return Err("quorate's account is not allowed to see which binary the process runs".to_owned());
     }
     if binary.unseen {
-        return Err(format!("the account that quorate uses may not look into the folder of {}", binary.path));
+        return Err(format!("quorate's account is not allowed to read the directory of {}", binary.path));
     }
     let runs = match (member.etcd(), process.exe_sha256) {
         (Some(etcd), Some(digest)) => format!("{}, sha256 {}", etcd.server_version, digest.short()),
         (Some(etcd), None) => etcd.server_version.to_string(),
         (None, digest) => {
-            digest.map_or_else(|| "what the process runs".to_owned(), |digest| format!("sha256 {}", digest.short()))
+            digest.map_or_else(|| "version unknown".to_owned(), |digest| format!("sha256 {}", digest.short()))
         }
     };
-    let declared = format!("{} is what the process runs ({runs})", binary.path);
+    let declared = format!("{} is the running binary ({runs})", binary.path);
     if binary.size.is_none() {
         let copy = format!(
-            "while it still runs, on that host: cp /proc/{}/exe {}, with the owner it had",
+            "while the member is still running, run this on its host: cp /proc/{}/exe {}, then restore the file's \
+             owner",
             process.pid, binary.path
         );
-        return one(Some(Words::new(declared, "the file is not there").todo(copy)));
+        return one(Some(Words::new(declared, "the file does not exist").todo(copy)));
     }
     let (Some(file), Some(running)) = (binary.sha256, process.exe_sha256) else {
-        return Err("the digest of the file, or of the process, cannot be taken".to_owned());
+        return Err("cannot compute the digest of the file or of the running binary".to_owned());
     };
-    let version = binary.version.as_ref().map_or_else(|| "of no version".to_owned(), Version::to_string);
+    let version = binary.version.as_ref().map_or_else(|| "of unknown version".to_owned(), Version::to_string);
     one((file != running).then(|| Words::new(declared, format!("the file is {version}, sha256 {}", file.short()))))
 }
 
-/// Only what says that it is the declared version is held against the release: another version is told by itself.
+/// Compares a binary with the release only if it reports the declared version. Another version has its own finding.
 fn binary_of_release(input: &Input<'_>, survey: &Survey<'_>, member: &Surveyed<'_>) -> Judged {
     let (host, facts, declared) = (host(member)?, facts(member)?, &input.cluster.version);
     let pin = input.releases.iter().find(|pin| pin.version == *declared && pin.arch == host.arch);
@@ -281,16 +284,16 @@ fn binary_of_release(input: &Input<'_>, survey: &Survey<'_>, member: &Surveyed<'
         let known = after_runs(input).ok().and_then(|()| as_left::binary(input, member));
         let changed = known.clone().filter(|found| !found.is_empty());
         return changed.or(binary_of_the_others(survey, member)?).or(known).ok_or_else(|| {
-            format!("etcd {declared} for linux-{} is not in the cache, and nothing is fetched for a look", host.arch)
+            format!("etcd {declared} for linux-{} is not cached, and a drift check does not fetch releases", host.arch)
         });
     };
     let running = process(member).and_then(|process| process.exe_sha256);
     let running = running.filter(|_| member.etcd().is_some_and(|etcd| etcd.server_version == *declared));
     let file = facts.binary.sha256.filter(|_| facts.binary.version.as_ref() == Some(declared));
     if running.is_none() && file.is_none() {
-        return Err(format!("neither what it runs nor its file is {declared}"));
+        return Err(format!("neither the running binary nor the file on disk is {declared}"));
     }
-    let wrong = [("the process runs", running), ("the file is", file)];
+    let wrong = [("the process runs", running), ("the file has", file)];
     let wrong: Vec<String> = wrong
         .into_iter()
         .filter_map(|(what, digest)| Some((what, digest?)))
@@ -305,8 +308,8 @@ fn binary_of_release(input: &Input<'_>, survey: &Survey<'_>, member: &Surveyed<'
     }))
 }
 
-/// Without the release the members are held against each other: one program of a version is the same on all hosts of one kind.
-/// `None` where nothing differs, which proves nothing.
+/// Compares a member's binary with those of the other members when the release is not cached. One version should have
+/// the same digest on all hosts of one architecture. Returns `None` if nothing differs, which proves nothing.
 fn binary_of_the_others(survey: &Survey<'_>, member: &Surveyed<'_>) -> Result<Option<Vec<Words>>, String> {
     let runs = |one: &Surveyed<'_>| Some((host(one).ok()?.arch.clone(), one.etcd()?.server_version.clone()));
     let digest = |one: &Surveyed<'_>| process(one)?.exe_sha256;
@@ -314,11 +317,11 @@ fn binary_of_the_others(survey: &Survey<'_>, member: &Surveyed<'_>) -> Result<Op
     let alike = survey.members.iter().filter(|one| runs(one) == kind);
     let digests: Vec<Sha256> = alike.filter_map(digest).collect();
     let count = |wanted: &Sha256| digests.iter().filter(|digest| *digest == wanted).count();
-    // Of two that are as many the first in the spec counts.
+    // In a tie, the member that comes first in the spec wins.
     let usual = digests.iter().rev().max_by_key(|digest| count(digest));
     let Some(usual) = usual.filter(|usual| **usual != own) else { return Ok(None) };
     let version = member.etcd().map(|etcd| etcd.server_version.to_string()).unwrap_or_default();
-    let declared = format!("etcd {version} as the other members run it, sha256 {}", usual.short());
+    let declared = format!("etcd {version} as on the other members, sha256 {}", usual.short());
     Ok(Some(vec![Words::new(declared, format!("the process runs sha256 {}", own.short()))]))
 }
 
@@ -328,7 +331,9 @@ fn settings(input: &Input<'_>, member: &Surveyed<'_>) -> Judged {
         input.cluster.settings.iter().partition(|(name, _)| facts.is_guessed(name));
     let todo = match input.cluster.rollout.settings {
         SettingsPolicy::Keep => Check::SettingsAsDeclared.rule().fix,
-        SettingsPolicy::Rewrite => "`quorate plan` shows how the member gets the declared value; or change the spec",
+        SettingsPolicy::Rewrite => {
+            "run `quorate plan` to see how the member gets the declared value, or change the spec"
+        }
     };
     let differing = known.into_iter().filter_map(|(name, declared)| {
         let live = live(facts, name, input.knowledge);
@@ -339,15 +344,17 @@ fn settings(input: &Input<'_>, member: &Surveyed<'_>) -> Judged {
     });
     let differing: Vec<Words> = differing.collect();
     if differing.is_empty() && !guessed.is_empty() {
-        return Err("the account that quorate uses may not read the environment of its process".to_owned());
+        return Err("quorate's account is not allowed to read the environment of the process".to_owned());
     }
     Ok(differing)
 }
 
-/// A run that was cut off has changed members, and nobody has seen them at its end.
+/// Checks that the baseline is usable. An unfinished run may have changed members without recording their final state.
 pub(super) fn after_runs(input: &Input<'_>) -> Result<(), String> {
     match &input.memory.last_run {
-        Ok(Some(run)) if run.outcome == RunOutcome::UnderWay => Err("a run is under way, and may change it".to_owned()),
+        Ok(Some(run)) if run.outcome == RunOutcome::UnderWay => {
+            Err("a run is in progress and may change it".to_owned())
+        }
         Ok(Some(run)) if run.outcome != RunOutcome::Succeeded && !input.memory.is_settled(run) => {
             Err("the last run did not finish, and may have changed it".to_owned())
         }
@@ -359,7 +366,7 @@ fn data_dir(input: &Input<'_>, member: &Surveyed<'_>) -> Judged {
     let facts = facts(member)?;
     let declared = input.cluster.members.iter().find(|declared| declared.name == member.view.name);
     if facts.is_guessed("data-dir") && facts.option("data-dir").is_none() {
-        return Err("the account that quorate uses may not read the environment of its process".to_owned());
+        return Err("quorate's account is not allowed to read the environment of the process".to_owned());
     }
     let wanted =
         declared.and_then(|declared| declared.data_dir.as_ref()).filter(|wanted| **wanted != facts.data_dir.path);
@@ -369,16 +376,15 @@ fn data_dir(input: &Input<'_>, member: &Surveyed<'_>) -> Judged {
 fn next_start(member: &Surveyed<'_>) -> Judged {
     let facts = facts(member)?;
     if facts.started_by_other {
-        return Err("its unit does not start etcd itself: what a restart would use cannot be told".to_owned());
+        return Err("its unit does not start etcd directly, so the options of the next start are unknown".to_owned());
     }
     if let Some(open) = &facts.restart.open_elsewhere {
-        let found = format!("it writes to {open}, and its config file says data-dir {}", facts.data_dir.path);
-        return one(Some(Words::new("a restart starts the member as it runs", found)));
+        let found = format!("it writes to {open}, but its config file sets data-dir to {}", facts.data_dir.path);
+        return one(Some(Words::new("a restart keeps the member's running configuration", found)));
     }
     let Some((brings, drops)) = facts.changes_at_next_start() else { return Ok(Vec::new()) };
-    let found =
-        format!("its configuration is another than what it runs with: a restart brings {brings} and drops {drops}");
-    one(Some(Words::new("a restart starts the member as it runs", found)))
+    let found = format!("its configuration differs from the running one: a restart adds {brings} and drops {drops}");
+    one(Some(Words::new("a restart keeps the member's running configuration", found)))
 }
 
 fn certificates(member: &Surveyed<'_>, judge: impl Fn(&CertificateFacts) -> Option<Words>) -> Judged {
@@ -394,7 +400,7 @@ fn of(certificate: &CertificateFacts) -> String {
 fn readable(certificate: &CertificateFacts) -> Option<Words> {
     let problem = certificate.problem.as_ref()?;
     Some(Words::new(
-        "the member can read its certificates and keys, and they fit",
+        "the member can read its certificates and keys, and they match",
         format!("{}: {problem}", of(certificate)),
     ))
 }
@@ -403,17 +409,18 @@ fn valid(certificate: &CertificateFacts) -> Option<Words> {
     (certificate.problem.is_none() && !certificate.valid_now).then(|| {
         let found =
             format!("{} is valid from {} to {}", of(certificate), certificate.not_before, certificate.not_after);
-        Words::new("certificates are valid now", found)
+        Words::new("certificates are currently valid", found)
     })
 }
 
-/// Of several authorities in one file the first may have expired while another holds: that is no news.
+/// Checks that a certificate does not expire soon. In a file with several CAs, the first may have expired while another
+/// is valid, which is not a finding.
 fn lasts(input: &Input<'_>, certificate: &CertificateFacts) -> Option<Words> {
     let bound = input.policy.certificates;
     let end = OffsetDateTime::parse(&certificate.not_after, &Rfc3339).ok().filter(|_| certificate.valid_now)?;
     let left = std::time::Duration::try_from(end - input.now).ok()?;
     (left <= bound.duration()).then(|| {
-        let found = format!("{} ends at {}, in {}", of(certificate), certificate.not_after, shown(left));
-        Words::new(format!("certificates last longer than {bound}"), found)
+        let found = format!("{} expires at {}, in {}", of(certificate), certificate.not_after, shown(left));
+        Words::new(format!("certificates are valid for more than {bound}"), found)
     })
 }

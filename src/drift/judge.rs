@@ -1,4 +1,4 @@
-//! Collects what checks come to.
+//! Collects the outcomes and findings of the checks.
 
 use std::collections::BTreeSet;
 
@@ -6,14 +6,14 @@ use crate::drift::{Check, Finding, Made, Outcome};
 use crate::observe::inventory::MemberView;
 use crate::units::{MemberName, one_line};
 
-/// The words of a finding.
+/// The text of a finding.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Words {
-    /// What in the member it is about, where a check may find several: an option, a file, another member.
+    /// The option, file or other member that the finding is about, if the check can have several findings.
     pub subject: String,
     pub declared: String,
     pub found: String,
-    /// In place of what the rule says is to be done.
+    /// A hint that overrides the rule's default.
     pub todo: Option<String>,
 }
 
@@ -36,10 +36,10 @@ impl Words {
     }
 }
 
-/// What a check comes to: what it found, which may be nothing; or why it could not be made.
+/// The findings of a check, which may be empty, or why the check could not be run.
 pub type Judged = Result<Vec<Words>, String>;
 
-/// A check that asks for one thing.
+/// Returns the result of a check that has at most one finding.
 pub fn one(words: Option<Words>) -> Judged {
     Ok(words.into_iter().collect())
 }
@@ -52,12 +52,12 @@ pub struct Judge<'a> {
 }
 
 impl<'a> Judge<'a> {
-    /// `ignored`: checks whose findings are meant.
+    /// `ignored` names the checks that the spec ignores.
     pub fn new(ignored: &'a BTreeSet<String>) -> Self {
         Self { ignored, checks: Vec::new(), findings: Vec::new() }
     }
 
-    /// `view`: the member that it is about; of the cluster without.
+    /// Records the result of a check for the member `view`, or for the cluster if that is `None`.
     pub fn take(&mut self, check: Check, view: Option<&MemberView>, judged: Judged) {
         let outcome = match judged {
             _ if self.ignored.contains(check.name()) => Outcome::Ignored,
@@ -71,7 +71,7 @@ impl<'a> Judge<'a> {
         self.checks.push(Made { check, member: view.map(|view| view.name.clone()), outcome });
     }
 
-    /// The outcome of a check that was already taken, for this member or for the cluster. Without a member, the first
+    /// Returns the recorded outcome of a check, for this member or for the cluster. Without a member, returns the first
     /// outcome in which the check does not pass, if there is one.
     pub fn outcome(&self, check: Check, member: Option<&MemberName>) -> Option<&Outcome> {
         let is_about = |made: &&Made| member.is_none() || made.member.is_none() || made.member.as_ref() == member;

@@ -8,10 +8,10 @@ use crate::drift::Drift;
 use crate::drift::trouble::Trouble;
 use crate::units::ClusterName;
 
-/// A look is given up after this: each of its waits is bounded as well.
+/// The timeout of a whole drift check. Each wait within it also has its own timeout.
 pub(crate) const LONGEST_LOOK: Duration = Duration::from_secs(300);
 
-/// The last look, and what is counted since the start.
+/// The latest check, and the counters since the service started.
 #[derive(Debug, Clone)]
 pub struct Last {
     pub cluster: Option<ClusterName>,
@@ -21,7 +21,7 @@ pub struct Last {
     pub counts: Counts,
 }
 
-/// Since the start.
+/// Counters since the service started.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Counts {
     pub looks: u64,

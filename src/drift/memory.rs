@@ -1,4 +1,4 @@
-//! What the state remembers: the last run, the newest backup. And what is known of the data being replaced.
+//! Checks of the cluster's history: the last run, the latest backup, and any unfinished replacement of its data.
 
 use std::time::Duration;
 
@@ -34,36 +34,38 @@ fn replacement(input: &Input<'_>) -> Judged {
             if unseen.is_empty() {
                 Ok(Vec::new())
             } else {
-                Err(format!("the hosts of {} cannot be seen", unseen.join(", ")))
+                Err(format!("the hosts of {} are unreachable", unseen.join(", ")))
             }
         }
-        // The planner says which run began it, and by which command it is finished.
+        // The planner reports which run started it, and which command finishes it.
         Notes::One(_) | Notes::Wrong(_) => {
             let told = replacing::refusals(input.inventory).into_iter();
             let words = |refusal: Refusal| {
-                Words::new("nobody replaces the data of the cluster", refusal.seen)
-                    .todo(format!("{}; until then start no member by hand", refusal.fix))
+                Words::new("no replacement of the cluster's data is in progress", refusal.seen)
+                    .todo(format!("{}; until then, do not start any member manually", refusal.fix))
             };
             Ok(told.map(words).collect())
         }
     }
 }
 
-/// While the data of all members is replaced, some have old data and some new: one that is started by hand may serve what is about
-/// to be thrown away.
+/// Overrides the findings' hints while the data of all members is being replaced. Some members then have old data and
+/// some new, so a member that is started manually may serve data that is about to be discarded.
 pub fn holds_back(input: &Input<'_>, findings: &mut [Finding]) {
     if replacing::notes(input.inventory) == Notes::None {
         return;
     }
-    // To reach every host, and to be let in, is what finishing it takes.
+    // Keep these hints, because finishing the replacement requires access to every host and member.
     let stays = [Check::ReplacementUnderWay, Check::HostReachable, Check::LetIn];
     for finding in findings.iter_mut().filter(|finding| !stays.contains(&finding.check)) {
-        finding.todo =
-            format!("first finish what is under way ({}); do not start it by hand", Check::ReplacementUnderWay.name());
+        finding.todo = format!(
+            "finish the operation in progress first ({}); do not start the member manually",
+            Check::ReplacementUnderWay.name()
+        );
     }
 }
 
-/// One that did not succeed is told as long as the cluster is not what is declared now, or nobody has approved of it.
+/// Reports an unsuccessful run until the cluster matches the spec and its state has been accepted as the baseline.
 fn last_run(input: &Input<'_>, survey: &Survey<'_>) -> Judged {
     let LastRun { id, outcome } = match &input.memory.last_run {
         Ok(Some(run)) if input.memory.is_settled(run) && is_as_declared(input, survey) => return Ok(Vec::new()),
@@ -73,31 +75,36 @@ fn last_run(input: &Input<'_>, survey: &Survey<'_>) -> Judged {
     };
     let how = match outcome {
         RunOutcome::Succeeded | RunOutcome::UnderWay => return Ok(Vec::new()),
-        RunOutcome::Held => "was held before the point of no return".to_owned(),
+        RunOutcome::Held => "was paused before the point of no return".to_owned(),
         RunOutcome::Interrupted { signal } => format!("was interrupted by {signal}"),
         RunOutcome::Failed { reason } => format!("failed: {reason}"),
         RunOutcome::Died { after_signal: Some(signal) } => {
-            format!("ended at once, after {signal} had asked it to stop")
+            format!("was terminated after {signal} had asked it to stop")
         }
-        RunOutcome::Died { after_signal: None } => "ended without a word: its controller died".to_owned(),
+        RunOutcome::Died { after_signal: None } => {
+            "ended without a final status because its controller died".to_owned()
+        }
         RunOutcome::Unreadable { reason } => format!("cannot be read: {reason}"),
     };
     if is_as_declared(input, survey) {
-        // It may have changed what they are started with: until somebody has looked, a change by hand cannot be told from that.
+        // The run may have changed startup options. Until they are accepted, its changes cannot be distinguished from
+        // manual ones.
         let words = Words::new(
-            "somebody has looked at what the last run left",
-            format!(
-                "run {id} {how}; since then all members are as declared, and what they are started with is not known to be right"
-            ),
+            "the state that the last run left has been accepted",
+            format!("run {id} {how}; all members now match the spec, but their startup options have not been accepted"),
         );
-        return one(Some(words.todo("`quorate apply`: where it has nothing to do, it takes the members as they are")));
+        return one(Some(
+            words.todo("run `quorate apply`, which accepts the members as they are if it has nothing to do"),
+        ));
     }
-    let words = Words::new("the last run has succeeded", format!("run {id} {how}"));
-    one(Some(words.todo(format!("`quorate plan` shows what is left; `quorate runs show {id}` tells what was done"))))
+    let words = Words::new("the last run succeeded", format!("run {id} {how}"));
+    one(Some(words.todo(format!(
+        "run `quorate plan` to see the remaining steps, and `quorate runs show {id}` to see what was done"
+    ))))
 }
 
-/// All members serve, run the declared version with the declared options, and the cluster version is its minor: then whatever a run left undone was
-/// done since, or is wanted no more.
+/// Returns whether all members are serving with the declared version and options, and the cluster version matches. If
+/// so, whatever a run left undone has since been done or is no longer wanted.
 fn is_as_declared(input: &Input<'_>, survey: &Survey<'_>) -> bool {
     let wanted = &input.cluster.version;
     survey.members.iter().all(|member| {
@@ -111,7 +118,7 @@ fn is_as_declared(input: &Input<'_>, survey: &Survey<'_>) -> bool {
 }
 
 fn newest_backup(input: &Input<'_>, bound: Age) -> Judged {
-    let declared = format!("a backup that is no older than {bound}");
+    let declared = format!("a backup no older than {bound}");
     let backup = match &input.memory.newest_backup {
         Ok(Some(backup)) => backup,
         Ok(None) => return one(Some(Words::new(declared, "no backup of this cluster"))),
@@ -121,21 +128,24 @@ fn newest_backup(input: &Input<'_>, bound: Age) -> Judged {
         }
     };
     let Some(age) = age(&backup.taken_at, input.now) else {
-        let found = format!("backup {} does not say when it was taken", backup.id);
+        let found = format!("backup {} has no valid timestamp", backup.id);
         return one(Some(Words::new(declared, found)));
     };
     one((age > bound.duration()).then(|| {
-        Words::new(declared, format!("the newest, {}, is of {}, {} ago", backup.id, backup.taken_at, shown(age)))
+        Words::new(
+            declared,
+            format!("the latest backup, {}, was taken at {}, {} ago", backup.id, backup.taken_at, shown(age)),
+        )
     }))
 }
 
-/// How long ago a moment was. One in the future is not long ago.
+/// Returns how long ago a timestamp was, or zero if it is in the future.
 pub fn age(moment: &str, now: OffsetDateTime) -> Option<Duration> {
     let moment = OffsetDateTime::parse(moment, &Rfc3339).ok()?;
     Some(Duration::try_from(now - moment).unwrap_or_default())
 }
 
-/// Days for what is longer than two, else hours and minutes.
+/// Formats a duration in days if it is two days or more, otherwise in hours and minutes.
 pub fn shown(time: Duration) -> String {
     const DAY: u64 = 24 * 3600;
     match time.as_secs() {

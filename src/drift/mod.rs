@@ -1,9 +1,10 @@
-//! Drift: what is there now, and what of it is not as it is declared, or not well.
+//! Finds where a live cluster differs from its spec or is unhealthy.
 //!
-//! In come the declared cluster, one look at it, what is known of etcd, what the state remembers and the moment; out
-//! goes a [`Drift`]: every check with how it came out, and for each finding what is declared and what was found; or a
-//! [`status::Status`], which tells each member as it is. Pure functions: no I/O and no clock. This room decides nothing
-//! that is done to a cluster: that is for [`crate::plan`], by whose names the checks go where both know them.
+//! The input is the declared cluster, one observation of it, the etcd knowledge, the history from the state directory
+//! and the current time. The output is a [`Drift`], which lists every check with its outcome and every finding with its
+//! declared and observed values, or a [`status::Status`], which describes each member. All functions are pure: no I/O
+//! and no clock. Decisions about changing a cluster belong to [`crate::plan`]. A check that exists in both modules uses
+//! the planner's rule name.
 
 mod as_left;
 pub mod change;
@@ -36,32 +37,32 @@ use crate::units::{ClusterName, MemberName, Version};
 use judge::Judge;
 use restart::RestartBlockers;
 
-/// Everything that drift is told from.
+/// The input of drift detection.
 #[derive(Clone, Copy)]
 pub struct Input<'a> {
     pub cluster: &'a Cluster,
     pub policy: &'a DriftPolicy,
     pub inventory: &'a Inventory,
     pub knowledge: &'a Knowledge,
-    /// The declared release by architecture, as far as it is on this machine. Nothing is fetched for a look.
+    /// The declared release for each architecture, if it is on this machine. A drift check never fetches a release.
     pub releases: &'a [ReleasePin],
     pub memory: &'a Memory,
     pub now: OffsetDateTime,
 }
 
-/// What the state remembers of a cluster.
+/// The history of a cluster, from the state directory.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Memory {
-    /// The newest run that was to change the cluster, or why runs cannot be looked at.
+    /// The latest run that set out to change the cluster, or why the runs cannot be read.
     pub last_run: Result<Option<LastRun>, String>,
-    /// The newest backup of the cluster, or why backups cannot be looked at.
+    /// The latest backup of the cluster, or why the backups cannot be read.
     pub newest_backup: Result<Option<NewestBackup>, String>,
-    /// What members were started with, where a look before this one is remembered.
+    /// The baseline of the members' startup options, if an earlier check recorded one.
     pub as_left: Option<AsLeft>,
 }
 
 impl Memory {
-    /// Somebody has approved of what members are started with since this run.
+    /// Returns whether the members' startup options have been accepted as the baseline since `run`.
     fn is_settled(&self, run: &LastRun) -> bool {
         self.as_left.as_ref().is_some_and(|as_left| as_left.knows_of(&run.id))
     }
@@ -70,7 +71,7 @@ impl Memory {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NewestBackup {
     pub id: String,
-    /// RFC 3339, UTC.
+    /// When the cluster was observed, in RFC 3339 format (UTC).
     pub taken_at: String,
 }
 
@@ -80,11 +81,11 @@ pub struct LastRun {
     pub outcome: RunOutcome,
 }
 
-/// How a run ended, or did not.
+/// The outcome or current status of a run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RunOutcome {
     Succeeded,
-    /// Where the spec says `hold_before`.
+    /// Paused at the spec's `hold_before`.
     Held,
     Interrupted {
         signal: String,
@@ -92,11 +93,11 @@ pub enum RunOutcome {
     Failed {
         reason: String,
     },
-    /// It holds the lock of the state right now.
+    /// Running: it currently holds the state lock.
     UnderWay,
-    /// No last line, and nobody who would write it.
+    /// The journal has no final entry, and no process is left to write one.
     Died {
-        /// It had been asked to stop, by this signal: a second one ends it at once.
+        /// The signal that had asked the run to stop, if any. A second signal terminates a run immediately.
         after_signal: Option<String>,
     },
     Unreadable {
@@ -104,31 +105,31 @@ pub enum RunOutcome {
     },
 }
 
-/// What came of a look.
+/// The result of a drift check.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Drift {
     pub cluster: ClusterName,
     pub declared: Version,
-    /// RFC 3339, UTC.
+    /// When the cluster was observed, in RFC 3339 format (UTC).
     pub looked_at: String,
-    /// A run that goes on right now: what it changes is not as it was, and not yet as it will be.
+    /// The ID of a run in progress, if any. Whatever it is changing is in an intermediate state.
     pub under_way: Option<String>,
-    /// Each check and what came of it: those of the cluster first, then member by member in the order of the spec.
+    /// Every check and its outcome: the cluster's checks first, then each member's in the order of the spec.
     pub checks: Vec<Made>,
     pub findings: Vec<Finding>,
-    /// When the certificates of members end.
+    /// The expiry times of the members' certificates.
     pub certificates: Vec<CertificateEnd>,
-    /// When the newest backup was taken, RFC 3339; `None` where there is none, or it is not known.
+    /// When the latest backup was taken, in RFC 3339 format. `None` if there is no backup or the time is unknown.
     pub newest_backup: Option<String>,
 }
 
-/// A check that was to be made.
+/// A check and its outcome.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Made {
     pub check: Check,
-    /// `None`: of the cluster as a whole.
+    /// The member that was checked, or `None` for the whole cluster.
     pub member: Option<MemberName>,
     #[serde(flatten)]
     pub outcome: Outcome,
@@ -140,27 +141,28 @@ pub struct Made {
 pub enum Outcome {
     Holds,
     Found,
-    /// The spec says that what it would find is meant.
+    /// The spec ignores what this check would find.
     Ignored,
-    /// It could not be made.
+    /// The check could not be run.
     NotMade {
         why: String,
     },
 }
 
-/// Something that is not as it is declared, or not well.
+/// A difference from the spec, or a health problem.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Finding {
     pub check: Check,
     pub severity: Severity,
     pub member: Option<MemberName>,
-    /// What in the member it is about, where a check may find several: an option, a file, another member. Else empty.
+    /// The option, file or other member that the finding is about, if the check can have several findings. Otherwise
+    /// empty.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub subject: String,
-    /// How the member's host is called.
+    /// The name of the member's host.
     pub host: Option<String>,
-    /// What is declared, or must hold.
+    /// What is declared or expected.
     pub declared: String,
     pub found: String,
     pub todo: String,
@@ -172,7 +174,7 @@ pub struct CertificateEnd {
     pub member: MemberName,
     pub option: String,
     pub path: String,
-    /// RFC 3339.
+    /// The expiry time, in RFC 3339 format.
     pub not_after: String,
 }
 
@@ -187,7 +189,7 @@ impl Drift {
         self.findings.iter().filter(|finding| finding.severity == severity).count()
     }
 
-    /// No host could be looked at: then nothing is known.
+    /// Returns whether no host could be reached, in which case nothing is known.
     #[must_use]
     pub fn is_blind(&self) -> bool {
         let reached = self.checks.iter().filter(|made| made.check == Check::HostReachable);
@@ -195,7 +197,7 @@ impl Drift {
     }
 }
 
-/// Holds what was seen against what is declared and what must be well.
+/// Compares the observed cluster with the spec and checks its health.
 #[must_use]
 pub fn find(input: &Input<'_>) -> Drift {
     let (cluster, _) = obsolete::set_aside(input.cluster, input.inventory, input.knowledge);
@@ -212,7 +214,7 @@ pub fn find(input: &Input<'_>) -> Drift {
     let (checks, mut findings) = judge.finish();
     restart::order_advice(&mut findings);
     memory::holds_back(input, &mut findings);
-    // The urgent ones first; else in the order of the checks.
+    // Critical findings come first. Otherwise the order of the checks is kept.
     findings.sort_by_key(|finding| finding.severity != Severity::Critical);
     let last_run = input.memory.last_run.as_ref().ok().and_then(Option::as_ref);
     let newest_backup = input.memory.newest_backup.as_ref().ok().and_then(Option::as_ref);

@@ -52,7 +52,8 @@ impl RestartBlockers {
     }
 }
 
-/// Whether a drift check for the same rule has reported the cause, is ignored, or has said why it could not be made.
+/// Returns whether a drift check for the same rule has reported the cause, is ignored, or has reported why it could not
+/// be run.
 fn is_covered(refusal: &Refusal, is_stopped: bool, judge: &Judge) -> bool {
     let alias = ALIASES.iter().find(|(rule, _)| refusal.is(*rule)).map(|(_, check)| *check);
     let Some(check) = alias.or_else(|| Check::ALL.into_iter().find(|check| check.name() == refusal.rule)) else {
@@ -67,14 +68,16 @@ fn is_covered(refusal: &Refusal, is_stopped: bool, judge: &Judge) -> bool {
 }
 
 fn judged(check: Check, member: &Surveyed<'_>, refusals: Vec<&Refusal>) -> Judged {
-    let host = member.host().ok_or("its host cannot be seen")?;
-    let facts = member.facts().ok_or("the member is not found on its host")?;
+    let host = member.host().ok_or("its host is unreachable")?;
+    let facts = member.facts().ok_or("the member was not found on its host")?;
     let (unchecked, failed): (Vec<_>, Vec<_>) =
         refusals.into_iter().partition(|refusal| host.unprivileged && NEED_ROOT.iter().any(|rule| refusal.is(*rule)));
     if failed.is_empty() {
         let depends_on_next_start = matches!(check, Check::NoForcedCluster | Check::DataAtNextStart);
         if depends_on_next_start && facts.started_by_other && facts.config_file.is_none() {
-            return Err("its unit does not start etcd itself: what a restart would use cannot be told".to_owned());
+            return Err(
+                "its unit does not start etcd directly, so the options of the next start are unknown".to_owned()
+            );
         }
         let needs_root = match check {
             Check::NoForcedCluster | Check::DataAtNextStart => facts.environment_unread && facts.config_file.is_none(),
@@ -84,7 +87,7 @@ fn judged(check: Check, member: &Surveyed<'_>, refusals: Vec<&Refusal>) -> Judge
             _ => !unchecked.is_empty(),
         };
         if needs_root {
-            return Err("it needs root on the host".to_owned());
+            return Err("the check needs root on the host".to_owned());
         }
     }
     let words = |refusal: &Refusal| {

@@ -1,4 +1,4 @@
-//! Status: each member as it is right now, what they are together, and what is not well.
+//! The current status of a cluster: each member, the cluster as a whole, and any health problems.
 
 use serde::Serialize;
 use time::OffsetDateTime;
@@ -11,26 +11,28 @@ use crate::plan::survey::{Standing, Survey, Surveyed};
 use crate::spec::model::{Cluster, DriftPolicy};
 use crate::units::{Bytes, ClusterId, ClusterName, MemberId, MemberName, RaftIndex, RaftTerm, Revision, Version};
 
-/// A cluster as it is.
+/// The current status of a cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Status {
     pub cluster: ClusterName,
     pub declared: Version,
-    /// RFC 3339, UTC.
+    /// When the cluster was observed, in RFC 3339 format (UTC).
     pub looked_at: String,
-    /// A run that goes on right now: what it changes is not as it was, and not yet as it will be.
+    /// The ID of a run in progress, if any. Whatever it is changing is in an intermediate state.
     pub under_way: Option<String>,
-    /// `None` where nobody answers, or members serve different clusters and it cannot be told which is the declared one.
+    /// `None` if no member responds, or if the members serve different clusters and it is unclear which is the declared
+    /// one.
     pub cluster_id: Option<ClusterId>,
-    /// As all members of that cluster tell it, so with those below; `None` where they do not agree.
+    /// The cluster version that all members of that cluster report, or `None` if they disagree. The same applies to the
+    /// fields below.
     pub cluster_version: Option<Version>,
-    /// 3.6+.
+    /// The storage version (3.6 and later).
     pub storage_version: Option<Version>,
     pub leader: Option<MemberName>,
-    /// `None`: it cannot be told, for members serve different clusters, and none of these is known to be the declared one.
+    /// `None` if the members serve different clusters and none of them is known to be the declared one.
     pub quorum: Option<Quorum>,
-    /// The newest that any member of that cluster tells.
+    /// The highest revision that any member of that cluster reports.
     pub revision: Option<Revision>,
     pub members: Vec<MemberStatus>,
     pub wrong: Vec<Finding>,
@@ -40,19 +42,21 @@ pub struct Status {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Quorum {
     pub voters: usize,
-    /// So many have to answer.
+    /// The number of voters that make a quorum.
     pub needed: usize,
-    /// Voters among the declared members that do.
+    /// The number of declared voters that respond.
     pub serving: usize,
-    /// How many of these may fail until there is no quorum, were all others down; `None`: with these alone there is none.
+    /// How many of the serving voters can fail without losing quorum, assuming that all others are down. `None` if they
+    /// are not a quorum by themselves.
     pub may_fail: Option<usize>,
-    /// Voters that could not be asked: they are not declared, their host cannot be seen, or they did not let us in.
+    /// The number of voters that could not be queried because they are not declared, their host is unreachable, or they
+    /// denied access.
     pub out_of_sight: usize,
-    /// Whether there is a quorum now, by what members say of themselves; `None`: it cannot be told.
+    /// Whether the cluster has a quorum, according to its members. `None` if that is unknown.
     pub held: Option<bool>,
 }
 
-/// What a member is.
+/// A member's role, or why it has none.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "DriftRole"))]
 #[serde(rename_all = "kebab-case")]
@@ -60,17 +64,17 @@ pub enum Role {
     Leader,
     Follower,
     Learner,
-    /// It serves another cluster than the declared one: its data is of that. Whether it leads there is no matter here.
+    /// The member has the data of another cluster and serves that one, whatever its role there.
     Stranger,
-    /// Its process runs, and etcd does not answer.
+    /// The process is running, but etcd does not respond.
     Silent,
-    /// Its process runs, and could not be asked: for want of a certificate, or of a user that it lets in.
+    /// The process is running, but quorate lacks the certificate or credentials to query it.
     Unasked,
-    /// No process of it runs.
+    /// The member's process is not running.
     Down,
-    /// Nothing on its host looks like it.
+    /// The member was not found on its host.
     NotFound,
-    /// Its host was not seen.
+    /// The member's host is unreachable.
     Unseen,
 }
 
@@ -79,33 +83,33 @@ pub enum Role {
 pub struct MemberStatus {
     pub name: MemberName,
     pub address: String,
-    /// How the host is called: `root@10.0.0.1`, `local`.
+    /// The name of the host, such as `root@10.0.0.1` or `local`.
     pub host: String,
-    /// Where clients reach it, as it tells them.
+    /// The client URLs that the member advertises.
     pub client_urls: Vec<String>,
     pub role: Role,
-    /// Why it does not serve, or what it says of its health; `None` where it is well.
+    /// Why the member is not serving, or the health problem that it reports. `None` if it is healthy.
     pub unwell: Option<String>,
     pub member_id: Option<MemberId>,
-    /// Of the process.
+    /// The version of the running process.
     pub version: Option<Version>,
     pub binary: Option<String>,
-    /// Of the file that it is started from.
+    /// The version of the binary on disk.
     pub binary_version: Option<Version>,
     pub raft_term: Option<RaftTerm>,
     pub raft_index: Option<RaftIndex>,
     pub raft_applied_index: Option<RaftIndex>,
-    /// Entries that it has and has not applied yet; 3.4+.
+    /// The number of entries that the member has but has not applied yet (3.4 and later).
     pub not_applied: Option<u64>,
-    /// Entries that the leader has and this member had not, when each was asked.
+    /// The number of entries by which the member lagged behind the leader when the two were queried.
     pub behind_leader: Option<u64>,
     pub revision: Option<Revision>,
     pub db_size: Option<Bytes>,
     pub db_size_in_use: Option<Bytes>,
-    /// `None`: not known, or there is none.
+    /// The database quota, or `None` if there is none or it is unknown.
     pub quota: Option<Bytes>,
     pub alarms: Vec<String>,
-    /// How it is run: its unit and how that stands, or its folder.
+    /// What runs the member: its unit and the unit's state, or its process directory.
     pub runs_by: Option<String>,
     pub pid: Option<u32>,
     pub data_dir: Option<String>,
@@ -113,20 +117,20 @@ pub struct MemberStatus {
 }
 
 impl Status {
-    /// Nothing is wrong.
+    /// Returns whether there are no findings.
     #[must_use]
     pub fn is_well(&self) -> bool {
         self.wrong.is_empty()
     }
 
-    /// No host could be looked at: then nothing is known.
+    /// Returns whether no host could be reached, in which case nothing is known.
     #[must_use]
     pub fn is_blind(&self) -> bool {
         self.members.iter().all(|member| member.role == Role::Unseen)
     }
 }
 
-/// Tells what one look saw.
+/// Builds the status from one observation.
 #[must_use]
 pub fn of(cluster: &Cluster, inventory: &Inventory, knowledge: &Knowledge, now: OffsetDateTime) -> Status {
     let survey = Survey::of(inventory);
@@ -134,7 +138,7 @@ pub fn of(cluster: &Cluster, inventory: &Inventory, knowledge: &Knowledge, now: 
         (DriftPolicy::default(), Memory { last_run: Ok(None), newest_backup: Ok(None), as_left: None });
     let input = drift::Input { cluster, policy: &policy, inventory, knowledge, releases: &[], memory: &memory, now };
     let mut wrong = drift::find(&input).findings;
-    // How a member is that nobody has declared is not known: with it the cluster is not known to be well.
+    // The health of an undeclared member is unknown, so a cluster with one cannot be called healthy.
     let is_of_now = |check: Check| check.nature() == Nature::Unwell || check == Check::MemberDeclared;
     wrong.retain(|finding| is_of_now(finding.check));
     Status {
@@ -153,7 +157,7 @@ pub fn of(cluster: &Cluster, inventory: &Inventory, knowledge: &Knowledge, now: 
     }
 }
 
-/// Also one that is not declared, or whose host cannot be seen: those that answer name it.
+/// Returns the leader that the responding members report, even if it is undeclared or its host is unreachable.
 fn leader(survey: &Survey<'_>) -> Option<MemberName> {
     let named = || survey.listed_name(survey.agreed(|etcd| etcd.leader)??)?.parse().ok();
     survey.leader().cloned().or_else(|| named().filter(|_| survey.holds_quorum() == Some(true)))
@@ -174,12 +178,12 @@ fn quorum(survey: &Survey<'_>) -> Option<Quorum> {
     })
 }
 
-/// The size of its database at which a member stops to take writes; `None` where there is no bound, or none is known.
-/// Versions before 3.0 have no database, and no such option.
+/// Returns the database size at which a member stops accepting writes, or `None` if there is no limit or it is unknown.
+/// Versions before 3.0 have no database and no such option.
 pub fn quota(member: &Surveyed<'_>, knowledge: &Knowledge) -> Option<Bytes> {
     let flag = knowledge.flag("quota-backend-bytes")?;
     let set = member.facts()?.option(&flag.name).map(|option| option.value.as_str());
-    // Below zero there is none.
+    // A negative value disables the quota.
     flag.effective(set, &member.etcd()?.server_version)?.trim().parse().ok().map(Bytes)
 }
 
@@ -200,35 +204,38 @@ fn role(survey: &Survey<'_>, member: &Surveyed<'_>) -> Role {
 fn unwell(survey: &Survey<'_>, member: &Surveyed<'_>) -> Option<String> {
     match member.standing {
         Standing::HostUnknown { why } => Some(why.to_owned()),
-        Standing::Absent { .. } => Some("nothing on its host looks like this member".to_owned()),
-        Standing::NeverStarted { .. } => {
-            Some("it does not run, and has no data where it is configured to have it".to_owned())
-        }
+        Standing::Absent { .. } => Some("the member was not found on its host".to_owned()),
+        Standing::NeverStarted { .. } => Some("it is not running, and its data directory has no data".to_owned()),
         Standing::Stopped { .. } => {
             let ended = member.host().and_then(|host| host.ended.as_ref());
-            Some(["no process of it runs".to_owned()].into_iter().chain(ended.cloned()).collect::<Vec<_>>().join(": "))
+            Some(["it is not running".to_owned()].into_iter().chain(ended.cloned()).collect::<Vec<_>>().join(": "))
         }
         Standing::Silent { why, .. } => Some(why.to_owned()),
         Standing::Serving { etcd, .. } => {
-            let said = etcd.unhealthy.as_ref().map(|said| format!("it says {said}"));
+            let said = etcd.unhealthy.as_ref().map(|said| format!("it reports {said}"));
             let both: Vec<String> = elsewhere(survey, etcd).into_iter().chain(said).collect();
             (!both.is_empty()).then(|| both.join("; "))
         }
     }
 }
 
-/// That it serves another cluster, or, where it cannot be told which is the declared one, which it serves.
+/// Describes a member that serves another cluster. If it is unclear which cluster is the declared one, says which one
+/// the member serves.
 fn elsewhere(survey: &Survey<'_>, etcd: &EtcdFacts) -> Option<String> {
     let own = etcd.cluster_id;
     match survey.cluster_id() {
         Some(id) if id == own => None,
-        Some(id) => Some(format!("its data is of another cluster: it serves {own}, and the declared one is {id}")),
-        None if !survey.namesakes().is_empty() => Some("it serves a cluster of its own, as the others do".to_owned()),
+        Some(id) => {
+            Some(format!("its data belongs to another cluster: it serves {own}, but the declared cluster is {id}"))
+        }
+        None if !survey.namesakes().is_empty() => {
+            Some("it serves its own separate cluster, as do the others".to_owned())
+        }
         None => {
             let others: Vec<String> =
                 survey.cluster_ids().iter().filter(|id| **id != own).map(ToString::to_string).collect();
             let others = others.join(" and ");
-            Some(format!("it serves {own}, others serve {others}: which is the declared cluster cannot be told"))
+            Some(format!("it serves {own} and others serve {others}, so it is unclear which is the declared cluster"))
         }
     }
 }
@@ -237,7 +244,7 @@ fn member(cluster: &Cluster, survey: &Survey<'_>, member: &Surveyed<'_>, knowled
     let (facts, etcd) = (member.facts(), member.etcd());
     let declared = cluster.members.iter().find(|declared| declared.name == member.view.name);
     let leader = survey.serving_together().find(|(_, etcd)| etcd.leader == Some(etcd.member_id)).map(|(_, etcd)| etcd);
-    // Indexes of two logs have nothing to do with each other.
+    // Indexes of different clusters' logs are not comparable.
     let leader = leader.filter(|leader| etcd.is_some_and(|etcd| etcd.cluster_id == leader.cluster_id));
     let entries = |ahead: Option<RaftIndex>, behind: Option<RaftIndex>| Some(ahead?.0.saturating_sub(behind?.0));
     let process = member.host().and_then(|host| host.processes.iter().find(|process| process.is_declared_member));
@@ -274,7 +281,7 @@ fn client_urls(etcd: &EtcdFacts) -> Vec<String> {
     own.map(|listed| listed.client_urls.clone()).unwrap_or_default()
 }
 
-/// Those that any member of its cluster tells of this one.
+/// Returns this member's alarms, as reported by any member of its cluster.
 fn alarms(survey: &Survey<'_>, member: &Surveyed<'_>) -> Vec<String> {
     let Some(own) = member.etcd() else { return Vec::new() };
     let its_cluster = survey.serving().filter(|(_, etcd)| etcd.cluster_id == own.cluster_id);

@@ -1,4 +1,4 @@
-//! Each situation that a cluster may be in, and what is found of it.
+//! Tests the findings for each situation that a cluster can be in.
 
 mod restart;
 mod strangers;
@@ -19,7 +19,7 @@ use crate::units::{Bytes, ClusterId, RaftIndex, Sha256};
 use crate::view::testing::fixtures::whole_rollback;
 use crate::view::whole_second;
 
-/// What drift is told from, beside the situation itself.
+/// A situation, plus the other inputs of drift detection.
 #[derive(Clone)]
 pub(crate) struct Told {
     pub situation: Situation,
@@ -62,7 +62,7 @@ impl Told {
         })
     }
 
-    /// The findings, which are of these checks and no others.
+    /// Asserts that exactly these checks have findings, and returns the findings.
     #[track_caller]
     pub(super) fn finds(&self, checks: &[Check]) -> Vec<Finding> {
         let drift = self.drift();
@@ -122,9 +122,9 @@ fn a_cluster_version_that_has_not_moved() {
     let behind = healthy("3.2.32").every_etcd(|etcd| etcd.cluster_version = Some(version("3.1.0")));
     let found = finds(behind, &[Check::ClusterVersionFollows]);
     assert_eq!(found.declared, "cluster version 3.2, which all members run");
-    assert_eq!(found.found, "all say 3.1");
+    assert_eq!(found.found, "all report 3.1");
     let open = healthy("3.2.32").etcd("m2", |etcd| etcd.cluster_version = None);
-    assert!(finds(open, &[Check::ClusterVersionFollows]).found.contains("m2 says that it is not decided"));
+    assert!(finds(open, &[Check::ClusterVersionFollows]).found.contains("m2 reports that it is not decided"));
 }
 
 #[test]
@@ -148,26 +148,26 @@ fn a_program_that_is_not_the_one_of_the_release() {
         .host("m3", |host| host.processes[0].exe_sha256 = Some(other))
         .facts("m3", |facts| facts.binary.sha256 = Some(other));
     let found = finds(patched.clone(), &[Check::BinaryOfRelease]);
-    assert!(found.found.contains("the process runs sha256") && found.found.contains("the file is"), "{found:?}");
-    // Without the release the others tell.
-    let found = finds(patched.nowhere("not in the cache"), &[Check::BinaryOfRelease]);
+    assert!(found.found.contains("the process runs sha256") && found.found.contains("the file has"), "{found:?}");
+    // Without the release, the binary is compared with the other members'.
+    let found = finds(patched.nowhere("is not cached"), &[Check::BinaryOfRelease]);
     assert_eq!(found.member, Some(name("m3")));
-    assert!(found.declared.starts_with("etcd 3.5.33 as the other members run it, sha256 "), "{found:?}");
-    // And where all were changed alike, what they ran before.
-    let before = told(healthy("3.5.33").nowhere("not in the cache"));
+    assert!(found.declared.starts_with("etcd 3.5.33 as on the other members, sha256 "), "{found:?}");
+    // If all members were changed alike, it is compared with the baseline.
+    let before = told(healthy("3.5.33").nowhere("is not cached"));
     let all = ["m1", "m2", "m3"].into_iter().fold(before.situation.clone(), |there, member| {
         there
             .host(member, |host| host.processes[0].exe_sha256 = Some(other))
             .facts(member, |facts| facts.binary.sha256 = Some(other))
     });
     let found = Told { situation: all, ..before }.finds(&[Check::BinaryOfRelease; 3]);
-    assert!(found[0].declared.starts_with("etcd 3.5.33 as it was on "), "{found:?}");
-    // What is not known is not said to hold.
-    let unknown = told(healthy("3.5.33").nowhere("not in the cache"));
+    assert!(found[0].declared.starts_with("etcd 3.5.33 as of "), "{found:?}");
+    // With nothing to compare against, the check is not reported as passed.
+    let unknown = told(healthy("3.5.33").nowhere("is not cached"));
     let drift = Told { memory: Memory { as_left: None, ..unknown.memory }, ..unknown }.drift();
     assert!(drift.is_none());
     let made = drift.checks.iter().find(|made| made.check == Check::BinaryOfRelease).unwrap();
-    assert!(matches!(&made.outcome, Outcome::NotMade { why } if why.contains("not in the cache")), "{made:?}");
+    assert!(matches!(&made.outcome, Outcome::NotMade { why } if why.contains("is not cached")), "{made:?}");
 }
 
 #[test]
@@ -177,7 +177,7 @@ fn units_that_are_not_as_they_should_be() {
     let disabled = healthy("3.5.33").unit("m1", |unit| unit.file_state = "disabled".to_owned());
     for (situation, check, word) in [
         (masked, Check::UnitLoaded, "it is masked"),
-        (stale, Check::UnitReloaded, "not read again"),
+        (stale, Check::UnitReloaded, "has not been reloaded"),
         (disabled, Check::UnitEnabled, "after a reboot"),
     ] {
         let found = finds(situation, &[check]);
@@ -196,9 +196,9 @@ fn units_that_are_not_as_they_should_be() {
         host.systemd = false;
         host.unit = None;
     });
-    assert!(finds(no_systemd, &[Check::UnitLoaded]).found.contains("systemd is not what runs db1"));
+    assert!(finds(no_systemd, &[Check::UnitLoaded]).found.contains("db1 does not run systemd"));
     let elsewhere = healthy("3.5.33").processes().host("m2", |host| host.processes.clear());
-    assert!(finds(elsewhere, &[Check::MemberInFolder]).found.contains("no such process runs"));
+    assert!(finds(elsewhere, &[Check::MemberInFolder]).found.contains("no such process is running"));
 }
 
 #[test]
@@ -222,11 +222,11 @@ fn what_somebody_changed_by_hand() {
     let now = Told { situation: by_hand, ..before };
     let found = now.finds(&[Check::UnitUnchanged, Check::OptionsUnchanged, Check::OptionsUnchanged]);
     let told: Vec<_> = found.iter().map(|finding| (finding.declared.as_str(), finding.found.as_str())).collect();
-    let declared = |text: &str| format!("{text}, as on {}", whole_second(&now.situation.inventory.taken_at));
-    assert!(told[0].0.starts_with("etcd.service as it was on ") && told[0].1.contains("was changed since"), "{told:?}");
+    let declared = |text: &str| format!("{text}, as of {}", whole_second(&now.situation.inventory.taken_at));
+    assert!(told[0].0.starts_with("etcd.service as of ") && told[0].1.contains("has changed"), "{told:?}");
     assert_eq!(told[1], (declared("max-txn-ops = \"128\"").as_str(), "max-txn-ops is not set"));
     assert_eq!(told[2], (declared("snapshot-count is not set").as_str(), "snapshot-count = \"77\""));
-    // Declared options are held against the spec; and a run that was cut off may have changed the rest.
+    // Declared options are compared with the spec, and an interrupted run may have changed the rest.
     let declared =
         Told { situation: now.situation.clone().setting("snapshot-count", "77").setting("max-txn-ops", "128"), ..now };
     assert_eq!(declared.drift().findings.iter().filter(|finding| finding.check == Check::OptionsUnchanged).count(), 0);
@@ -238,7 +238,7 @@ fn what_somebody_changed_by_hand() {
 fn settings_that_the_process_does_not_run_with() {
     let set = healthy("3.5.33").setting("quota-backend-bytes", "8589934592").option("m1", "quota-backend-bytes", "1");
     let told = told(set.option("m2", "quota-backend-bytes", "8589934592"));
-    // One byte is a quota that is full as well.
+    // A quota of one byte is also full.
     let found = told.finds(&[Check::SettingsAsDeclared, Check::SettingsAsDeclared, Check::QuotaRoom]);
     let texts: Vec<_> = found.iter().map(|finding| finding.found.as_str()).collect();
     assert!(
@@ -260,7 +260,7 @@ fn where_some_options_cannot_be_read_the_others_being_right_does_not_mean_that_a
     let of_settings: Vec<_> = drift.checks.iter().filter(|made| made.check == Check::SettingsAsDeclared).collect();
     assert_eq!(of_settings.len(), 3);
     assert!(of_settings.iter().all(|made| matches!(made.outcome, Outcome::NotMade { .. })), "{of_settings:?}");
-    // What can be seen to be wrong is told.
+    // A visible mismatch is still reported.
     let found = told(unread("8589934591")).finds(&[Check::SettingsAsDeclared; 3]);
     assert!(found.iter().all(|finding| finding.found == "quota-backend-bytes = \"8589934591\""), "{found:?}");
 }
@@ -273,7 +273,7 @@ fn a_configuration_that_was_changed_and_not_taken_up() {
         facts.next_start = Some(NextStart { args: Vec::new(), options });
     });
     let found = finds(changed, &[Check::NextStart]);
-    assert!(found.found.contains("brings auto-compaction-retention=1 and drops nothing"), "{found:?}");
+    assert!(found.found.contains("adds auto-compaction-retention=1 and drops nothing"), "{found:?}");
 }
 
 #[test]
@@ -289,7 +289,7 @@ fn a_member_list_that_is_not_the_declared_one() {
     let differ = healthy("3.5.33").etcd("m1", |etcd| etcd.members.truncate(2));
     finds(differ, &[Check::MemberListAgreed]);
     let swapped = healthy("3.5.33").every_etcd(|etcd| etcd.members[0].name = "db-a".to_owned());
-    assert!(finds(swapped, &[Check::MemberNamed]).found.starts_with("db-a ("));
+    assert!(finds(swapped, &[Check::MemberNamed]).found.starts_with("etcd lists it as db-a ("));
     let down = healthy("3.5.33").down("m3").every_etcd(|etcd| etcd.members[2].name = "db-c".to_owned());
     finds(down, &[Check::MemberRunning, Check::MemberNamed]);
     finds(healthy("3.5.33").etcd("m1", |etcd| etcd.cluster_id = ClusterId(7)), &[Check::OneCluster]);
@@ -299,9 +299,9 @@ fn a_member_list_that_is_not_the_declared_one() {
 fn a_cluster_that_is_not_there_yet_is_one_finding() {
     let made = ["m1", "m2", "m3"].into_iter().fold(healthy("3.5.33"), Situation::down);
     let found = finds(made.every_facts(|facts| facts.data_dir.has_member = false), &[Check::ClusterCreated]);
-    assert!(found.found.starts_with("3 of 3 members are made"), "{found:?}");
+    assert!(found.found.starts_with("3 of 3 members are installed"), "{found:?}");
     let found = finds(empty_hosts("3.5.33"), &[Check::ClusterCreated]);
-    assert!(found.found.starts_with("nothing of any member"), "{found:?}");
+    assert!(found.found.starts_with("no member exists"), "{found:?}");
 }
 
 #[test]
@@ -331,7 +331,7 @@ fn members_that_are_not_well() {
     finds(healthy("3.5.33").etcd("m1", |etcd| etcd.denied = Some("permission denied".to_owned())), &[Check::LetIn]);
 }
 
-/// Whoever is not let in knows nothing of the quorum, unless too many are down.
+/// If members deny access, the quorum is unknown, unless too many others are down.
 #[test]
 fn a_quorum_is_called_lost_only_where_it_is() {
     let unanswered = |mut there: Situation, members: &[&str], kind: &FailureKind| {
@@ -358,11 +358,11 @@ fn a_cluster_that_is_not_well() {
     assert!(finds(torn, &[Check::OneLeader]).found.contains("m1 sees no leader"));
     let lost = healthy("3.5.33").down("m2").down("m3");
     let found = finds(lost, &[Check::OneLeader, Check::MemberRunning, Check::MemberRunning]);
-    assert!(found.found.contains("1 of 3 voters answer, which is no quorum"), "{found:?}");
+    assert!(found.found.contains("1 of 3 voters respond, which is not a quorum"), "{found:?}");
     let full = healthy("3.5.33").every_etcd(|etcd| etcd.db_size = Some(Bytes::mebi(2040)));
     assert!(finds(full, &[Check::QuotaRoom; 3]).found.contains("99 %"));
     let full = healthy("3.5.33").facts("m2", |facts| facts.data_dir.free = Bytes(0));
-    assert!(finds(full, &[Check::DiskData]).found.contains("a member whose disk is full ends"));
+    assert!(finds(full, &[Check::DiskData]).found.contains("a member whose disk is full exits"));
     let torn = healthy("3.5.33").etcd("m1", |etcd| etcd.hash_kv.as_mut().unwrap().hash = 1);
     finds(torn.clone().alarm("CORRUPT", 1), &[Check::NoAlarm]);
     told(torn).policy(|policy| policy.compare_hashes = Toggle::On).finds(&[Check::DataEqual]);
@@ -386,7 +386,7 @@ fn while_data_is_replaced_nothing_is_to_be_started_by_hand() {
             assert!(finding.found.contains("20260102T040000Z-bbbbbbbb"), "{finding:?}");
             assert!(finding.todo.contains("`quorate rollback`"), "{finding:?}");
         } else {
-            assert!(finding.todo.contains("do not start it by hand"), "{finding:?}");
+            assert!(finding.todo.contains("do not start the member manually"), "{finding:?}");
         }
     }
 }
@@ -408,7 +408,7 @@ fn certificates_that_end_soon() {
         .policy(|policy| policy.certificates = "60d".parse().unwrap())
         .finds(&[Check::CertificateLasts]);
     finds(with("2026-01-01T00:00:00Z", false), &[Check::CertificateValid]);
-    // Authorities of which one has expired and another holds.
+    // A CA file in which one certificate has expired and another is valid.
     assert!(told(with("2026-01-01T00:00:00Z", true)).drift().is_none());
     let unreadable = with("2026-02-20T00:00:00Z", true)
         .facts("m1", |facts| facts.certificates[0].problem = Some("it is not there".to_owned()));
@@ -450,8 +450,8 @@ fn a_run_that_was_not_finished_as_long_as_the_cluster_is_not_as_declared() {
     let under_way = half().last_run(RunOutcome::UnderWay);
     under_way.finds(&rest);
     assert!(under_way.drift().under_way.is_some());
-    // Somebody finished it by hand, or declares again what was there before. What it has changed of units and options is not known
-    // until somebody approves.
+    // The user finished the run manually, or declared the old version again. The run's changes to units and options are
+    // unknown until they are accepted.
     let mut since = told(healthy("3.2.32")).last_run(failed());
     since.finds(&[Check::RunFinished]);
     let is_open = |made: &&crate::drift::Made| matches!(made.outcome, Outcome::NotMade { .. });
@@ -464,7 +464,7 @@ fn a_run_that_was_not_finished_as_long_as_the_cluster_is_not_as_declared() {
     unreadable.finds(&rest);
 }
 
-/// Something else starts the unit: that it is disabled is meant.
+/// The unit is disabled on purpose, because something else starts it.
 #[test]
 fn a_check_that_the_spec_ignores_finds_nothing() {
     let mut told = told(healthy("3.5.33").unit("m2", |unit| unit.file_state = "disabled".to_owned()));
@@ -513,7 +513,7 @@ fn a_status_tells_each_member_and_what_they_are_together() {
     assert_eq!((m1.role, m1.not_applied, m1.behind_leader), (Role::Follower, Some(2), Some(10)));
     assert_eq!(m1.quota, Some(Bytes(2 << 30)));
     assert_eq!(m1.runs_by.as_deref(), Some("etcd.service, active (running), enabled"));
-    // What is only not as declared is no matter of health.
+    // A mere difference from the spec is not a health problem.
     assert!(status_of(&healthy("3.1.20").to("3.2.32")).is_well());
     let down = status_of(&healthy("3.5.33").down("m3"));
     assert_eq!((down.members[2].role, quorum(&down).may_fail, down.is_well()), (Role::Down, Some(0), false));
@@ -522,6 +522,6 @@ fn a_status_tells_each_member_and_what_they_are_together() {
     let blind = status_of(&healthy("3.5.33").unreachable("m1").unreachable("m2").unreachable("m3"));
     assert!(blind.is_blind());
     assert_eq!((quorum(&blind).voters, quorum(&blind).serving, quorum(&blind).may_fail), (3, 0, None));
-    // Versions without a database have no quota, and no raft index of v3.
+    // Versions without a database have no quota and no v3 raft index.
     assert_eq!(status_of(&healthy("2.3.8")).members[0].quota, None);
 }

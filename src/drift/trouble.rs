@@ -1,29 +1,29 @@
-//! What a service tells besides what it sees: that nobody could look, or that somebody was not told.
+//! Errors of the drift service itself: a check that failed, or a notification that was not delivered.
 
 use super::latest::LONGEST_LOOK;
 use crate::units::{RuleKind, rules};
 
 rules! {
-    /// What the service itself is held to.
+    /// The rules of the drift service itself.
     WatchRule of RuleKind::Command;
     LookInTime: "look-in-time",
-        "A look of the service is done within five minutes.",
-        "The next one would be late, and nobody would hear of what it sees.",
-        "See what it waits for: QUORATE_LOG=debug quorate drift.";
+        "Each check by the drift service finishes within five minutes.",
+        "A slower check delays the next one, and its findings are never reported.",
+        "To see what the check is waiting for, run QUORATE_LOG=debug quorate drift.";
     NoticeTaken: "notice-taken",
-        "Whom the drift block names is reached, and takes what it is told.",
-        "A change that nobody hears of is found on the day on which it hurts.",
-        "See that `webhook` and `alertmanager` of the drift block are right, and can be reached from here. What did not get \
-         through is told after the next look.";
+        "The receivers in the drift block are reachable and accept notifications.",
+        "A change that is never reported goes unnoticed until it causes an outage.",
+        "Check that `webhook` and `alertmanager` in the drift block are correct and reachable from this machine. An \
+         undelivered notification is sent again after the next check.";
 }
 
-/// In the shape that all errors have: what was seen, the rule that it is about, what to do.
+/// An error in the usual form: what was observed, the rule that it violates, and what to do.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Trouble {
-    /// A name that `explain` knows.
+    /// A rule name that `explain` knows.
     pub rule: String,
     pub seen: String,
-    /// A sentence each.
+    /// The hints, one sentence each.
     pub todo: Vec<String>,
 }
 
@@ -40,14 +40,14 @@ impl Trouble {
     pub(crate) fn late() -> Self {
         Self {
             rule: WatchRule::LookInTime.name().to_owned(),
-            seen: format!("the look was not done after {} s", LONGEST_LOOK.as_secs()),
+            seen: format!("the check did not finish within {} s", LONGEST_LOOK.as_secs()),
             todo: vec![WatchRule::LookInTime.advice()],
         }
     }
 
     pub(crate) fn not_told(seen: String) -> Self {
-        let todo = "see that the drift block names the right place, and that it can be reached from here; this is told again \
-                    after the next look";
+        let todo = "check that the drift block has the correct URL, and that it is reachable from this machine; the \
+             notification is sent again after the next check";
         Self { rule: WatchRule::NoticeTaken.name().to_owned(), seen, todo: vec![todo.to_owned()] }
     }
 }

@@ -10,7 +10,7 @@ use super::{
 };
 use crate::units::{MemberId, Minor, Revision};
 
-/// No-ops that are under way at a time: clients go on beside them.
+/// The number of no-ops in flight at a time. It leaves capacity for clients.
 const AT_A_TIME: usize = 32;
 
 /// Requests to one member. [`Client`] sends them by gRPC or the v2 API, and documents them. The simulator answers them from its

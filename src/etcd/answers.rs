@@ -1,4 +1,5 @@
-//! What etcd answers by HTTP, read. Pure: bytes in, values or "expected this" out. Nothing here trusts its input.
+//! Parses etcd's HTTP responses. These pure functions take untrusted bytes, and return a value or a description of what
+//! was expected.
 
 use serde::Deserialize;
 use serde_json::Value;
@@ -7,18 +8,18 @@ use super::{Health, VersionAnswer};
 use crate::etcd::ListedMember;
 use crate::units::{MemberId, Version};
 
-/// Most members of a list that are read. etcd clusters have at most a few dozen.
+/// The maximum length of a member list. etcd clusters have at most a few dozen members.
 const MOST_MEMBERS: usize = 1000;
-/// Longest text of an answer that is kept.
+/// The maximum length of a string in a response.
 const LONGEST_TEXT: usize = 4096;
 
-/// What was expected in place of what came.
+/// A description of the expected response.
 pub(super) type Expected = &'static str;
 
 pub(super) fn version(body: &[u8]) -> Result<VersionAnswer, Expected> {
     const JSON: Expected = "a version as JSON, such as {\"etcdserver\":\"3.2.32\",\"etcdcluster\":\"3.2.0\"}";
     let text = std::str::from_utf8(body).map_err(|_| JSON)?;
-    // 2.0 answers in plain text and knows of no cluster version: it is at its own.
+    // 2.0 responds in plain text and has no cluster version, so use its own minor version.
     if let Some(server) = text.trim().strip_prefix("etcd ") {
         let server: Version = server.parse().map_err(|_| "\"etcd \" and a version")?;
         let cluster = Version::new(server.minor().major(), server.minor().number(), 0);
@@ -44,9 +45,9 @@ pub(super) fn version(body: &[u8]) -> Result<VersionAnswer, Expected> {
     })
 }
 
-/// The word may be a string (all releases) or a boolean (3.3's release candidates).
+/// Parses `/health`. The value is a string in all releases, and a boolean in the release candidates of 3.3.
 pub(super) fn health(body: &[u8]) -> Result<Health, Expected> {
-    const EXPECTED: Expected = "a verdict as JSON, such as {\"health\":\"true\"}";
+    const EXPECTED: Expected = "a health status as JSON, such as {\"health\":\"true\"}";
     #[derive(Deserialize)]
     struct Told {
         health: Value,
@@ -64,7 +65,7 @@ pub(super) fn health(body: &[u8]) -> Result<Health, Expected> {
         return Ok(Health::Healthy);
     }
     let said = if told.reason.is_empty() {
-        "unhealthy, without a reason".to_owned()
+        "unhealthy, no reason given".to_owned()
     } else {
         super::error::shown(told.reason.as_bytes())
     };
@@ -113,7 +114,7 @@ pub(super) fn v2_members(body: &[u8]) -> Result<Vec<ListedMember>, Expected> {
     Ok(members)
 }
 
-/// `/v2/stats/self`: who answers, and whom it follows.
+/// `/v2/stats/self`: the responding member and its leader.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct SelfStats {
     pub id: MemberId,
@@ -121,7 +122,7 @@ pub(super) struct SelfStats {
 }
 
 pub(super) fn self_stats(body: &[u8]) -> Result<SelfStats, Expected> {
-    const EXPECTED: Expected = "the member's own figures as JSON: {\"id\":…,\"state\":…,\"leaderInfo\":{\"leader\":…}}";
+    const EXPECTED: Expected = "the member's statistics as JSON: {\"id\":…,\"state\":…,\"leaderInfo\":{\"leader\":…}}";
     #[derive(Deserialize)]
     struct LeaderInfo {
         #[serde(default)]
@@ -142,12 +143,12 @@ pub(super) fn self_stats(body: &[u8]) -> Result<SelfStats, Expected> {
     Ok(SelfStats { id, leader })
 }
 
-/// A number in a header: `X-Raft-Index: 1234`.
+/// Parses a decimal header: `X-Raft-Index: 1234`.
 pub(super) fn header_number(headers: &http::HeaderMap, name: &str) -> Option<u64> {
     headers.get(name)?.to_str().ok()?.parse().ok()
 }
 
-/// A number in hexadecimal in a header: `X-Etcd-Cluster-Id: cdf818194e3a8c32`.
+/// Parses a hexadecimal header: `X-Etcd-Cluster-Id: cdf818194e3a8c32`.
 pub(super) fn header_hex(headers: &http::HeaderMap, name: &str) -> Option<u64> {
     u64::from_str_radix(headers.get(name)?.to_str().ok()?, 16).ok()
 }

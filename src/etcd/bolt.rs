@@ -9,7 +9,7 @@ use std::os::unix::fs::FileExt as _;
 
 const MAGIC: u32 = 0xED0C_DAED;
 const FORMAT: u32 = 2;
-/// A page starts with its id (8 bytes), flags (2), number of elements (2) and number of overflow pages (4).
+/// A page starts with its ID (8 bytes), flags (2), number of elements (2) and number of overflow pages (4).
 const PAGE_HEADER: usize = 16;
 const ELEMENT: usize = 16;
 /// A bucket's value starts with its root page (8 bytes) and sequence (8). With root page 0, its only page follows inline.
@@ -104,7 +104,7 @@ impl Bolt {
         }
     }
 
-    /// A page with its overflow pages.
+    /// Reads a page with its overflow pages.
     fn page(&self, id: u64) -> Result<Vec<u8>, BoltError> {
         if id >= self.pages {
             return Err(BoltError::Corrupt);

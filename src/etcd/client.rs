@@ -1,4 +1,4 @@
-//! The client of one member: `/version` and `/health`, and the connections that everything else uses.
+//! The client for one member: `/version`, `/health`, and the connections that all other requests use.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -12,7 +12,7 @@ use super::http::{Answer, Http, Question, Streamed, unexpected_status};
 use super::login::{Login, Pass};
 use super::{Endpoint, Health, HttpPort, VersionAnswer};
 
-/// Talks to one member. Cheap to clone: clones share their connections, which are opened by the first request.
+/// A client for one member. It is cheap to clone: clones share their connections, which the first request opens.
 #[derive(Clone)]
 pub struct Client {
     pub(super) inner: Arc<Inner>,
@@ -21,7 +21,7 @@ pub struct Client {
 pub(super) struct Inner {
     pub endpoint: Endpoint,
     pub grpc: Grpc,
-    /// Where HTTP may be answered, and which of these it was last.
+    /// The ports that may serve HTTP, and the index of the one that last did.
     places: Vec<Place>,
     place: AtomicUsize,
     pub pass: Pass,
@@ -32,7 +32,7 @@ struct Place {
     http: Http,
 }
 
-/// From where a request goes to where.
+/// The state of a request's search for the HTTP port.
 struct Search {
     at: usize,
     errors: Vec<EtcdError>,
@@ -56,32 +56,32 @@ impl Client {
         Self { inner: Arc::new(Inner { endpoint, grpc, places, place, pass }) }
     }
 
-    /// Another one of the same member, with connections, a login and a deadline of its own: what becomes of its requests is
-    /// nothing to those of this one.
+    /// Returns a client for the same member with its own connections, login and timeout, so that its requests do not
+    /// affect this one.
     #[must_use]
     pub fn apart(&self, deadline: std::time::Duration) -> Self {
         Self::new(Endpoint { deadline, ..self.inner.endpoint.clone() })
     }
 
-    /// For so long an answer, or the next part of one, is waited for.
+    /// Returns the timeout for a response, or for the next part of one.
     #[must_use]
     pub fn deadline(&self) -> std::time::Duration {
         self.inner.endpoint.deadline
     }
 
-    /// For messages: `m1 (https://10.0.0.11:2379)`.
+    /// Returns the label for messages: `m1 (https://10.0.0.11:2379)`.
     #[must_use]
     pub fn label(&self) -> &str {
         &self.inner.endpoint.label
     }
 
-    /// The user that it asks as where authentication is on.
+    /// Returns the login that is used if authentication is enabled.
     #[must_use]
     pub fn login(&self) -> Option<&Login> {
         self.inner.endpoint.login.as_ref()
     }
 
-    /// Closes the connections now; calls under way on them fail. The next request opens new ones.
+    /// Closes the connections, failing any requests in flight. The next request opens new ones.
     pub async fn close(&self) {
         for place in &self.inner.places {
             place.http.close().await;
@@ -95,20 +95,21 @@ impl Client {
         self.read(&question, &answer.body, answers::version)
     }
 
-    /// What `/health` says. On many versions each call puts an entry into the raft log (`health-proposes-entry` in the
-    /// knowledge): callers decide whether, and how often.
+    /// Queries `/health`. On many versions each call appends a raft entry (`health-proposes-entry` in the knowledge),
+    /// so callers decide whether and how often to call it.
     pub async fn health(&self) -> Result<Health, EtcdError> {
         let question = Question::get("/health");
         let answer = self.ask(&question).await?;
         match (answer.status, answers::health(&answer.body)) {
-            // An unhealthy member answers 503 with the same JSON; another 503 is a proxy's.
+            // An unhealthy member responds 503 with the same JSON. Any other 503 comes from a proxy.
             (StatusCode::OK | StatusCode::SERVICE_UNAVAILABLE, Ok(health)) => Ok(health),
             (StatusCode::OK, Err(expected)) => Err(self.malformed(&question, &answer.body, expected)),
             (status, _) => Err(unexpected_status(self.http_endpoint(), &question, status, &answer.body)),
         }
     }
 
-    /// The number of open watch streams, from `/metrics`. It only informs estimates, so any failure is `None`.
+    /// Returns the number of open watch streams, from `/metrics`. It is only used for estimates, so any failure yields
+    /// `None`.
     pub(crate) async fn watch_streams(&self) -> Option<u64> {
         let answer = self.ask_once(&Question::get("/metrics")).await.ok()?;
         let metrics = String::from_utf8_lossy(&answer.body);
@@ -116,7 +117,7 @@ impl Client {
         value.trim().parse().ok()
     }
 
-    /// Asks, and once more with the user's password where the member wants one.
+    /// Sends a request, and retries once with the user's password if the member requires one.
     pub(super) async fn ask(&self, question: &Question<'_>) -> Result<Answer, EtcdError> {
         let Inner { endpoint, pass, .. } = &*self.inner;
         let went_without = pass.basic(endpoint).is_none();
@@ -127,7 +128,7 @@ impl Client {
         Ok(answer)
     }
 
-    /// The same for an answer that is too large to hold.
+    /// Like [`Self::ask`], for a response that is too large to buffer.
     pub(super) async fn ask_for_stream(&self, question: &Question<'_>) -> Result<Streamed, EtcdError> {
         let Inner { endpoint, pass, .. } = &*self.inner;
         let went_without = pass.basic(endpoint).is_none();
@@ -147,13 +148,13 @@ impl Client {
         Err(unexpected_status(self.http_endpoint(), question, answer.status, &answer.body))
     }
 
-    /// Where HTTP was answered last; for messages.
+    /// Returns the endpoint that last served HTTP, for messages.
     pub(super) fn http_endpoint(&self) -> &Endpoint {
         let place = self.inner.places.get(self.inner.place.load(Ordering::Relaxed));
         place.map_or(&self.inner.endpoint, |place| &place.endpoint)
     }
 
-    /// Begins where HTTP was answered last.
+    /// Starts a search at the port that last served HTTP.
     fn search(&self) -> Search {
         Search { at: self.inner.place.load(Ordering::Relaxed), errors: Vec::new() }
     }
@@ -162,14 +163,16 @@ impl Client {
         self.inner.places.get(search.at % self.inner.places.len().max(1))
     }
 
-    /// What was answered; `None` where that is not HTTP, and there is another place to ask at: a restart may have moved it.
+    /// Returns the final result, or `None` if this port does not serve HTTP and another is left to try. A restart may
+    /// have moved HTTP to another port.
     fn settled<T>(
         &self,
         search: &mut Search,
         question: &Question<'_>,
         answer: Result<T, EtcdError>,
     ) -> Option<Result<T, EtcdError>> {
-        // A server of gRPC may answer with its own first words, or with none. What changes something is not sent twice.
+        // A gRPC server may respond with its own preface, or with nothing. A request that changes something is never
+        // sent twice.
         let is_read = question.method == Method::GET;
         match answer {
             Err(error) if error.is_no_http() || (is_read && matches!(error, EtcdError::Broken { .. })) => {
@@ -209,7 +212,7 @@ impl Client {
     }
 
     fn no_place(&self) -> EtcdError {
-        EtcdError::Dial { endpoint: self.inner.endpoint.label.clone(), reason: "it has no port for HTTP".to_owned() }
+        EtcdError::Dial { endpoint: self.inner.endpoint.label.clone(), reason: "it has no HTTP port".to_owned() }
     }
 
     pub(super) fn read<T>(

@@ -13,7 +13,7 @@ use super::grpc::pb;
 use super::pages::{Page, Pages};
 use crate::units::Revision;
 
-/// Attempts to read one page from all members before its revision is compacted.
+/// The maximum number of attempts to read one page from all members before its revision is compacted.
 const MAX_PAGE_TRIES: u32 = 5;
 
 /// The result of a comparison.
@@ -26,7 +26,7 @@ pub(crate) enum Comparison<T, D> {
 /// How many keys of a restored copy could be compared with a live member.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct CopyCoverage {
-    /// Of all keys of the copy.
+    /// The digest of all keys in the copy.
     pub digest: KeyDigest,
     /// Keys that clients changed or deleted after the snapshot, and whose earlier value was compacted.
     pub changed_since: u64,
@@ -35,14 +35,14 @@ pub(crate) struct CopyCoverage {
 /// The first key in which a restored copy differs from a live member.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct KeyMismatch {
-    /// Quoted and escaped.
+    /// The key, quoted and escaped.
     pub key: String,
-    /// The key's last modification on each side. `None` where the key is absent.
+    /// The key's last modification on each side. `None` if the key is absent.
     pub copy: Option<Revision>,
     pub live: Option<Revision>,
 }
 
-/// A page that one member holds differently from the reference member.
+/// A page in which one member differs from the reference member.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct PageMismatch {
     /// Index into the members that were compared with the reference.
@@ -124,7 +124,7 @@ pub(crate) async fn compare_copy(
     }
 }
 
-/// Whether writes after `revision` can have turned the copy's state of a key into the live one.
+/// Whether writes after `revision` could have turned the copy's state of a key into the live one.
 fn later_writes_explain(copy: Option<&pb::KeyValue>, live: Option<&pb::KeyValue>, revision: i64) -> bool {
     match (copy, live) {
         // Deleted.
@@ -138,8 +138,8 @@ fn later_writes_explain(copy: Option<&pb::KeyValue>, live: Option<&pb::KeyValue>
     }
 }
 
-/// Compares members with a reference member. Each page is read from all of them at a revision of its own, the newest at
-/// that moment. The digest is of the keys as they were read.
+/// Compares members with a reference member. Each page is read from all of them at the revision that is newest at that
+/// moment. The digest covers the keys as they were read.
 pub(crate) async fn compare_members(
     reference: &Client,
     others: &[&Client],
@@ -164,7 +164,7 @@ pub(crate) async fn compare_members(
     }
 }
 
-/// The first key in the page's range that `member` holds differently.
+/// Returns the first key in the page's range in which `member` differs.
 async fn first_difference(member: &Client, page: &Page) -> Result<Option<String>, EtcdError> {
     // After this barrier the member has applied the page's revision.
     member.linearizable_read().await?;

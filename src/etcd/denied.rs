@@ -1,12 +1,12 @@
-//! A client that is not let in: what etcd says of it, who it was, what it lacks, and what to do.
+//! Builds the error for a denied request: etcd's message, the client's identity, what it lacks, and a hint.
 
 use super::error::{Denial, EtcdError, shown};
 use super::{Endpoint, tls};
 
-const ROOT_WANTED: &str = "of a user that has the role root";
+const ROOT_WANTED: &str = "for a user with the root role";
 
 impl Denial {
-    /// What etcd's v3 API says, by its words: the codes beside them differ from version to version.
+    /// Classifies an error of the v3 API by its message, because the status codes differ between versions.
     pub(super) fn told_by(said: &str) -> Option<Self> {
         let has = |words: &str| said.contains(words);
         if has("user name is empty") {
@@ -15,7 +15,7 @@ impl Denial {
             Some(Self::WrongLogin)
         } else if has("invalid auth token") || has("revision of auth store is old") {
             Some(Self::StaleToken)
-        // The others of a certificate that names no user.
+        // The last two occur for a certificate that does not name an existing user.
         } else if ["permission denied", "user not found", "user name not found"].iter().any(|words| has(words)) {
             Some(Self::NotPermitted)
         } else {
@@ -23,24 +23,25 @@ impl Denial {
         }
     }
 
-    /// Whether the same request may be let in once its user has logged in (again).
+    /// Whether the same request may succeed after a login, or a new login.
     pub(super) fn ends_by_logging_in(self, had_token: bool) -> bool {
         match self {
             Self::StaleToken => true,
-            // 3.0 says the latter of a client without a user as well, all versions of one that shows a certificate.
+            // etcd 3.0 also reports the latter for a client without a user, and all versions do for one that presents a
+            // certificate.
             Self::NoUser | Self::NotPermitted => !had_token,
             Self::WrongLogin => false,
         }
     }
 }
 
-/// As whom a member sees us.
+/// The client's identity, as the member sees it.
 enum Asker<'a> {
     User {
         name: &'a str,
         certificate: Option<String>,
     },
-    /// By the common name of a certificate, where the member looks at it.
+    /// The common name of the client certificate, if the member uses it.
     Certificate(String),
     Nobody,
 }
@@ -59,7 +60,7 @@ impl<'a> Asker<'a> {
     fn describe(&self) -> String {
         match self {
             Self::User { name, .. } => format!("user {}", shown(name.as_bytes())),
-            Self::Certificate(name) => format!("a client by its certificate, which names {}", shown(name.as_bytes())),
+            Self::Certificate(name) => format!("a client whose certificate names {}", shown(name.as_bytes())),
             Self::Nobody => "a client without a user".to_owned(),
         }
     }
@@ -69,33 +70,36 @@ pub(super) fn by_v3(endpoint: &Endpoint, request: &str, denial: Denial, said: &s
     let asker = Asker::of(endpoint);
     let fix = match (denial, &asker) {
         (Denial::WrongLogin, _) => {
-            "check `user` and `password` in the `client` block: there is no such user, or it has another password \
-             (etcd does not say which)"
+            "check `user` and `password` in the `client` block: the user does not exist, or the password is wrong \
+             (etcd does not report which)"
                 .to_owned()
         }
         (Denial::StaleToken, _) => {
-            "it came right after a login: see that nobody changes users or turns authentication on or off just now"
+            "the token was rejected right after a login: check that nothing is changing users or toggling \
+             authentication"
                 .to_owned()
         }
         (Denial::NoUser | Denial::NotPermitted, Asker::Nobody) => {
-            format!("authentication is on: set `user` and `password` in the `client` block, {ROOT_WANTED}")
+            format!("authentication is enabled: set `user` and `password` in the `client` block, {ROOT_WANTED}")
         }
         (Denial::NoUser, Asker::Certificate(_)) => format!(
-            "authentication is on, and this member takes no user from certificates (client-cert-auth is off, or its \
-             version is below 3.2): set `user` and `password` in the `client` block, {ROOT_WANTED}"
+            "authentication is enabled, and this member does not take users from certificates (client-cert-auth is \
+             off, or its version is below 3.2): set `user` and `password` in the `client` block, {ROOT_WANTED}"
         ),
         (Denial::NotPermitted, Asker::Certificate(name)) => format!(
-            "authentication is on: make the certificate's common name a user with the role root (`etcdctl user add {0}`, \
-             `etcdctl user grant-role {0} root`), or set `user` and `password` in the `client` block, {ROOT_WANTED}",
+            "authentication is enabled: create a user with the root role for the certificate's common name (`etcdctl \
+             user add {0}`, `etcdctl user grant-role {0} root`), or set `user` and `password` in the `client` block, \
+             {ROOT_WANTED}",
             word(name)
         ),
         (Denial::NoUser | Denial::NotPermitted, Asker::User { name, certificate }) => {
-            let grant = format!("give it the role root: `etcdctl user grant-role {} root`", word(name));
+            let grant = format!("grant the user the root role: `etcdctl user grant-role {} root`", word(name));
             match certificate {
                 None => grant,
                 Some(common) => format!(
-                    "{grant}; where it has that, the member goes by the common name of the client certificate, {}, and not \
-                     by the user, as 3.2 does with client-cert-auth: give a user of that name the role root",
+                    "{grant}; if it already has that role, the member uses the common name of the client \
+                     certificate, {}, instead of the user, as 3.2 does with client-cert-auth: grant the root role to \
+                     a user with that name",
                     shown(common.as_bytes())
                 ),
             }
@@ -104,23 +108,22 @@ pub(super) fn by_v3(endpoint: &Endpoint, request: &str, denial: Denial, said: &s
     denied(endpoint, request, denial, &asker, said.as_bytes(), fix)
 }
 
-/// The v2 API, by HTTP status 401.
+/// Builds the error for an HTTP 401 from the v2 API.
 pub(super) fn by_v2(endpoint: &Endpoint, request: &str, body: &[u8]) -> EtcdError {
     let asker = Asker::of(endpoint);
     let (denial, fix) = match &asker {
         Asker::User { name, .. } => (
             Denial::NotPermitted,
             format!(
-                "check `user` and `password` in the `client` block (etcd does not say whether they are wrong or the user \
-                 lacks the right), and give it the role root: `ETCDCTL_API=2 etcdctl user grant --roles root {}`",
+                "check `user` and `password` in the `client` block (etcd does not report whether they are wrong or \
+                 the user lacks permission), and grant the user the root role: `ETCDCTL_API=2 etcdctl user grant \
+                 --roles root {}`",
                 word(name)
             ),
         ),
         Asker::Certificate(_) | Asker::Nobody => (
             Denial::NoUser,
-            format!(
-                "authentication of the v2 API is on: set `user` and `password` in the `client` block, {ROOT_WANTED}"
-            ),
+            format!("v2 authentication is enabled: set `user` and `password` in the `client` block, {ROOT_WANTED}"),
         ),
     };
     denied(endpoint, request, denial, &asker, body, fix)
@@ -143,7 +146,7 @@ fn denied(
     }
 }
 
-/// A name as a person may type it after a command.
+/// Returns the name if it is safe to paste into a shell command, and a placeholder otherwise.
 fn word(name: &str) -> String {
     let plain = |c: char| c.is_ascii_alphanumeric() || "-_.@".contains(c);
     if !name.is_empty() && name.chars().all(plain) { name.to_owned() } else { "NAME".to_owned() }
@@ -179,22 +182,22 @@ mod tests {
     fn who_is_denied_is_named_as_the_member_sees_it() {
         let said = "etcdserver: permission denied";
         let by_certificate = denied_to(None, Some("client.pem"), said);
-        assert!(by_certificate.contains("a client by its certificate, which names \"root\""), "{by_certificate}");
+        assert!(by_certificate.contains("a client whose certificate names \"root\""), "{by_certificate}");
         assert!(by_certificate.contains("etcdctl user grant-role root root"), "{by_certificate}");
         let both = denied_to(Some("ann"), Some("client.pem"), said);
         assert!(both.contains("denied to user \"ann\"") && both.contains("certificate, \"root\""), "{both}");
         let nobody = denied_to(None, None, "etcdserver: user name is empty");
         assert!(nobody.contains("a client without a user") && nobody.contains("set `user` and `password`"), "{nobody}");
         let unused = denied_to(None, Some("client.pem"), "auth: user name is empty");
-        assert!(unused.contains("takes no user from certificates"), "{unused}");
-        // Of a certificate whose name is no user's; who has a user to log in as does that then.
+        assert!(unused.contains("does not take users from certificates"), "{unused}");
+        // The certificate's name is not a user. A client that has a login uses it in this case.
         let no_user = denied_to(None, Some("client.pem"), "auth: user not found");
-        assert!(no_user.contains("a user with the role root"), "{no_user}");
-        // The latter is what HashKV of 3.6 and 3.7 says.
+        assert!(no_user.contains("a user with the root role"), "{no_user}");
+        // HashKV of 3.6 and 3.7 returns the second message.
         for said in ["auth: user not found", "etcdserver: user name not found"] {
             assert!(Denial::told_by(said).unwrap().ends_by_logging_in(false), "{said}");
         }
-        // What cannot be read is no name.
+        // An unparsable certificate has no name.
         assert!(denied_to(None, Some("client.key"), said).contains("a client without a user"));
     }
 

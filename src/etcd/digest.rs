@@ -1,5 +1,5 @@
-//! One digest over all keys of the v3 key space at a revision, read page by page: the same on every member that holds
-//! the same data, for versions that have no HashKV.
+//! Computes one digest of the whole v3 key space at a revision, page by page, for versions without HashKV. It is the
+//! same on every member that has the same data.
 
 use sha2::Digest as _;
 
@@ -14,8 +14,8 @@ use crate::units::{Revision, Sha256};
 const CALL: &str = "Range (digest)";
 
 impl Client {
-    /// Over key, value, create and mod revision, version and lease of each key, in key order. Without a revision: at
-    /// the newest one, after a barrier.
+    /// Returns the digest of each key's name, value, create and mod revisions, version and lease, in key order. Without
+    /// a revision, it reads the newest one after a barrier.
     pub async fn digest_at(&self, revision: Option<Revision>) -> Result<KeyDigest, EtcdError> {
         let revision = match revision {
             Some(revision) => revision,
@@ -24,7 +24,7 @@ impl Client {
         self.digest_in_ranges(revision, &[]).await
     }
 
-    /// As [`Self::digest_at`], in ranges that end at `splits`: keys in ascending order.
+    /// Like [`Self::digest_at`], but reads ranges that end at `splits`, which must be in ascending order.
     pub(crate) async fn digest_in_ranges(
         &self,
         revision: Revision,
@@ -37,7 +37,7 @@ impl Client {
         Ok(digest.done(Some(revision)))
     }
 
-    /// How many keys there were at a revision that is not compacted yet.
+    /// Returns the number of keys at a revision that has not been compacted.
     pub async fn count_keys_at(&self, revision: Revision) -> Result<u64, EtcdError> {
         let request = pb::RangeRequest {
             key: FIRST_KEY.to_vec(),
@@ -65,7 +65,7 @@ pub(super) struct Digester {
 }
 
 impl Digester {
-    /// Lengths first: otherwise ("a", "bc") and ("ab", "c") were the same.
+    /// Adds a key. Lengths are hashed first, so that ("a", "bc") and ("ab", "c") differ.
     pub(super) fn take(&mut self, kv: &pb::KeyValue) {
         for part in [&kv.key, &kv.value] {
             self.hash.update((part.len() as u64).to_le_bytes());

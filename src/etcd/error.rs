@@ -1,60 +1,60 @@
-//! What goes wrong between quorate and an etcd member. Every message names the endpoint, what was asked, and what was
-//! seen; texts that came from outside are cut and escaped before they get here.
+//! Errors between quorate and an etcd member. Every message names the endpoint, the request, and what was received.
+//! External text is truncated and escaped before it gets here.
 
 use std::time::Duration;
 
 use crate::units::{Bytes, Hinted, Revision};
 
-/// How it is told that something answers on the member's port, and that we came to no terms with it.
+/// The message for a port that accepts connections but fails the TLS handshake.
 pub const NO_TLS: &str = "no TLS connection";
 
-/// Most characters of a foreign text that an error shows.
+/// The maximum number of characters of external text that an error shows.
 const SHOWN: usize = 160;
 
-/// What is expected of the port that serves HTTP.
-pub(super) const AN_HTTP_ANSWER: &str = "an HTTP/1.1 answer";
-/// What a learner says to calls that it does not serve (etcd 3.4 to 3.7, `rpctypes.ErrGRPCNotSupportedForLearner`).
+/// What is expected from the HTTP port.
+pub(super) const AN_HTTP_ANSWER: &str = "an HTTP/1.1 response";
+/// A learner's response to calls that it does not serve (etcd 3.4 to 3.7, `rpctypes.ErrGRPCNotSupportedForLearner`).
 pub const NOT_FOR_LEARNERS: &str = "not supported for learner";
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum EtcdError {
-    #[error("{endpoint}: nothing answers: {reason}")]
+    #[error("{endpoint}: cannot connect: {reason}")]
     Dial { endpoint: String, reason: String },
     #[error("{endpoint}: {NO_TLS}: {problem}")]
     Tls { endpoint: String, problem: String, fix: String },
-    #[error("{endpoint}: {request}: no full answer within {deadline:?}")]
+    #[error("{endpoint}: {request}: no complete response within {deadline:?}")]
     Deadline { endpoint: String, request: String, deadline: Duration },
-    #[error(
-        "{endpoint}: {request}: no answer within {deadline:?} to a read that a majority of the members has to confirm: \
-         there may be no quorum"
-    )]
+    #[error("{endpoint}: {request}: no response to a quorum read within {deadline:?}: there may be no quorum")]
     NoQuorum { endpoint: String, request: String, deadline: Duration },
-    #[error("{endpoint}: {request}: the answer stalled: {received} in {window:?}, at least {least} are expected")]
+    #[error(
+        "{endpoint}: {request}: the response stalled: received {received} in {window:?}, expected at least {least}"
+    )]
     Stalled { endpoint: String, request: String, received: Bytes, least: Bytes, window: Duration },
-    #[error("{endpoint}: {request}: the connection broke: {reason}")]
+    #[error("{endpoint}: {request}: the connection was lost: {reason}")]
     Broken { endpoint: String, request: String, reason: String },
-    #[error("{endpoint}: {request}: the answer is longer than {most}, the most that is read of it")]
+    #[error("{endpoint}: {request}: the response exceeds the limit of {most}")]
     TooLarge { endpoint: String, request: String, most: Bytes },
     #[error("{endpoint}: {request}: expected {expected}, got {seen}")]
     Malformed { endpoint: String, request: String, expected: &'static str, seen: String },
     #[error("{endpoint}: {request}: HTTP status {status}: {said}")]
     HttpStatus { endpoint: String, request: String, status: u16, said: String },
     #[error(
-        "{endpoint}: {request}: this member does not serve the v2 API (HTTP 404): it is off (enable-v2) or the version has none"
+        "{endpoint}: {request}: this member does not serve the v2 API (HTTP 404): it is disabled (enable-v2), or the \
+         version lacks it"
     )]
     V2NotServed { endpoint: String, request: String },
-    #[error("{endpoint}: {request}: this version of etcd has no such call")]
+    #[error("{endpoint}: {request}: this version of etcd does not support the call")]
     Unsupported { endpoint: String, request: String },
-    /// `to`: whom, and what etcd says to that.
+    /// `to` describes the client's identity, followed by etcd's message.
     #[error("{endpoint}: {request}: denied to {to}")]
     Denied { endpoint: String, request: String, denial: Denial, to: String, fix: String },
-    #[error("{endpoint}: {request}: revision {revision} has been compacted away")]
+    #[error("{endpoint}: {request}: revision {revision} has been compacted")]
     Compacted { endpoint: String, request: String, revision: Revision },
-    #[error("{endpoint}: {request}: etcd answers: {said} ({code})")]
+    #[error("{endpoint}: {request}: etcd returned: {said} ({code})")]
     Refused { endpoint: String, request: String, code: String, said: String },
-    #[error("{endpoint}: {request}: cannot write what it sends: {reason}")]
+    #[error("{endpoint}: {request}: cannot write the received data: {reason}")]
     Sink { endpoint: String, request: String, reason: String },
-    #[error("{endpoint}: {request}: the snapshot is not whole: {problem}")]
+    #[error("{endpoint}: {request}: the snapshot is incomplete or damaged: {problem}")]
     Snapshot { endpoint: String, request: String, problem: String },
 }
 
@@ -62,7 +62,7 @@ impl Hinted for EtcdError {
     fn hints(&self) -> Vec<String> {
         let hint: &str = match self {
             Self::Tls { fix, .. } => fix,
-            Self::NoQuorum { .. } => "see with `quorate plan` which members are down, and bring them up",
+            Self::NoQuorum { .. } => "run `quorate plan` to see which members are down, and start them",
             Self::Denied { fix, .. } => fix,
             _ => return Vec::new(),
         };
@@ -70,40 +70,40 @@ impl Hinted for EtcdError {
     }
 }
 
-/// What a client lacks that is not let in.
+/// Why a client was denied.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Denial {
-    /// It said of no user.
+    /// The client did not identify a user.
     NoUser,
-    /// There is no such user, or the password is another one. Which of the two etcd keeps to itself.
+    /// The user does not exist, or the password is wrong. etcd does not reveal which.
     WrongLogin,
-    /// The token is of before: the member has forgotten it, or users were changed since.
+    /// The token is stale: the member has forgotten it, or users have changed since it was issued.
     StaleToken,
-    /// The user may not do this.
+    /// The user lacks the permission.
     NotPermitted,
 }
 
 impl EtcdError {
-    /// The member answers, and its version has no such call: a fact about the version, not a fault.
+    /// Whether the member responded that its version lacks the call. This is a fact about the version, not a fault.
     #[must_use]
     pub fn is_unsupported(&self) -> bool {
         matches!(self, Self::Unsupported { .. } | Self::V2NotServed { .. })
     }
 
-    /// Nothing there speaks HTTP/1.1: nobody listens, or only gRPC is served.
+    /// Whether the port does not speak HTTP/1.1, because nothing listens on it or it serves only gRPC.
     #[must_use]
     pub(super) fn is_no_http(&self) -> bool {
         matches!(self, Self::Dial { .. } | Self::Tls { .. })
             || matches!(self, Self::Malformed { expected, .. } if *expected == AN_HTTP_ANSWER)
     }
 
-    /// The call is one that etcd serves from voters alone.
+    /// Whether the call was refused because only voting members serve it.
     #[must_use]
     pub fn is_for_voters(&self) -> bool {
         matches!(self, Self::Refused { said, .. } if said.contains(NOT_FOR_LEARNERS))
     }
 
-    /// Of a read that a majority has to confirm: etcd gives none, rather than an answer that says why.
+    /// Turns the timeout of a quorum read into `NoQuorum`. Without a quorum, etcd does not respond at all.
     #[must_use]
     pub(super) fn of_quorum_read(self) -> Self {
         match self {
@@ -112,7 +112,7 @@ impl EtcdError {
         }
     }
 
-    /// Of a request for this revision: tells one that is compacted from other refusals.
+    /// Turns the refusal of a request for this revision into `Compacted`, if that was the cause.
     #[must_use]
     pub(super) fn about(self, revision: Revision) -> Self {
         match self {
@@ -123,20 +123,20 @@ impl EtcdError {
         }
     }
 
-    /// Nothing at all answered: the member is down, or the way to it is.
+    /// Whether there was no response at all, because the member is down or unreachable.
     #[must_use]
     pub fn is_unreachable(&self) -> bool {
         matches!(self, Self::Dial { .. } | Self::Broken { .. } | Self::Deadline { .. } | Self::NoQuorum { .. })
     }
 }
 
-/// A foreign text as it is fit for a message: cut, on one line, control characters and bidi marks escaped.
+/// Formats external text for a message: quoted, truncated, on one line, with control characters and bidi marks escaped.
 #[must_use]
 pub(crate) fn shown(bytes: &[u8]) -> String {
     if bytes.is_empty() {
         return "nothing".to_owned();
     }
-    // Four bytes is the longest character: decoding more than this many bytes never shows more characters.
+    // A character has at most four bytes, so decoding more than this would not show more characters.
     let cut = &bytes[..bytes.len().min(SHOWN * 4)];
     let text = String::from_utf8_lossy(cut);
     let mut out = String::from("\"");

@@ -1,4 +1,4 @@
-//! Doors for [`crate::fuzzing`]: bodies of answers, and a whole client whose member is a list of bytes.
+//! Entry points for [`crate::fuzzing`]: response bodies, and a whole client whose member replays a list of bytes.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -14,23 +14,23 @@ use crate::fuzzing::harmless;
 use crate::host::ByteStream;
 use crate::units::{MemberId, Minor, Revision};
 
-/// Far longer than any answer from memory takes.
+/// Much longer than any in-memory response takes.
 const DEADLINE: Duration = Duration::from_secs(5);
-/// What begins an HTTP/2 connection of a client.
+/// The length of the HTTP/2 client preface.
 const PREFACE: usize = 24;
-/// Head of an HTTP/2 frame.
+/// The length of an HTTP/2 frame header.
 const HEAD: usize = 9;
 
 thread_local! {
     static RUNTIME: tokio::runtime::Runtime =
-        tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime can be made");
+        tokio::runtime::Builder::new_current_thread().enable_all().build().expect("the runtime can be built");
 }
 
 pub fn block_on<F: Future>(future: F) -> F::Output {
     RUNTIME.with(|runtime| runtime.block_on(future))
 }
 
-/// One body; what was made of it is bounded, in order, and fit to be shown.
+/// Parses one body, and checks that the result is bounded, sorted and safe to display.
 pub fn answer(kind: u8, body: &[u8]) {
     match kind {
         0 => {
@@ -62,7 +62,7 @@ pub fn answer(kind: u8, body: &[u8]) {
     harmless(&super::shown(body));
 }
 
-/// A v2 key space as it is told; `None` for what is none.
+/// Parses a v2 key space. Returns `None` for invalid input.
 pub fn v2_tree(body: &[u8]) -> Option<V2Tree> {
     match v2tree::parse(body) {
         Ok(nodes) => {
@@ -78,16 +78,16 @@ pub fn v2_tree(body: &[u8]) -> Option<V2Tree> {
     }
 }
 
-/// When a scripted member begins to speak.
+/// When a scripted member starts to respond.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Cue {
-    /// When it is written to.
+    /// At the first write.
     Written,
-    /// Once a request of HTTP/2 was written to its end: an answer before that would be none.
+    /// Once a complete HTTP/2 request has been written. An earlier response would be invalid.
     Asked,
 }
 
-/// A connection to a member that says certain bytes, and hangs up.
+/// A connection to a member that sends fixed bytes and then closes.
 struct Scripted {
     cue: Cue,
     says: Vec<u8>,
@@ -97,7 +97,7 @@ struct Scripted {
     reader: Option<Waker>,
 }
 
-/// The first connection says the first text, and so on; the last one is said again and again.
+/// Returns a dialer whose first connection sends the first text, and so on. The last text is repeated.
 fn dialer(cue: Cue, texts: Vec<Vec<u8>>) -> Dialer {
     let dialed = AtomicUsize::new(0);
     Arc::new(move || {
@@ -108,7 +108,7 @@ fn dialer(cue: Cue, texts: Vec<Vec<u8>>) -> Dialer {
     })
 }
 
-/// Whether a client's side of an HTTP/2 connection holds the end of a request.
+/// Whether the client's side of an HTTP/2 connection contains the end of a request.
 fn ends_a_request(written: &[u8]) -> bool {
     let mut rest = written.get(PREFACE..).unwrap_or_default();
     while let Some((head, after)) = rest.split_at_checked(HEAD) {
@@ -162,23 +162,26 @@ fn client(cue: Cue, texts: Vec<Vec<u8>>) -> Client {
         label: "m1".to_owned(),
         dial: dialer(cue, texts),
         tls: None,
-        // A denial makes it ask for a token, and once more.
+        // After a denial, the client requests a token and retries.
         http: Vec::new(),
         login: Some(Login { user: "root".to_owned(), password: "secret".to_owned() }),
         deadline: DEADLINE,
     })
 }
 
-/// Whether it was an answer.
+/// Checks an error, and returns whether the request succeeded.
 fn judge<T>(result: Result<T, EtcdError>) -> bool {
     if let Err(error) = &result {
         harmless(&error.to_string());
-        assert!(!matches!(error, EtcdError::Deadline { .. } | EtcdError::Stalled { .. }), "it waits for more: {error}");
+        assert!(
+            !matches!(error, EtcdError::Deadline { .. } | EtcdError::Stalled { .. }),
+            "the client is still waiting: {error}"
+        );
     }
     result.is_ok()
 }
 
-/// Asks a member that speaks HTTP/1 and answers with these, one on each connection. Whether it was an answer.
+/// Sends a request to an HTTP/1 member that returns these responses, one per connection. Returns whether it succeeded.
 pub fn ask_http(question: u8, answers: &[&[u8]]) -> bool {
     let texts = answers.iter().map(|answer| answer.to_vec()).collect();
     block_on(async {
@@ -198,7 +201,7 @@ pub fn ask_http(question: u8, answers: &[&[u8]]) -> bool {
     })
 }
 
-/// Asks a member that speaks HTTP/2 and answers with these bytes on each connection. Whether it was an answer.
+/// Sends a request to an HTTP/2 member that returns these bytes on each connection. Returns whether it succeeded.
 pub fn ask_grpc(question: u8, says: Vec<u8>) -> bool {
     block_on(async {
         let client = client(Cue::Asked, vec![says]);
@@ -223,13 +226,13 @@ pub fn ask_grpc(question: u8, says: Vec<u8>) -> bool {
 }
 
 fn frame(out: &mut Vec<u8>, kind: u8, flags: u8, stream: u8, payload: &[u8]) {
-    // Three bytes of length: no input is that long.
+    // The length has three bytes, which is enough for any input.
     out.extend_from_slice(&(payload.len() as u32).to_be_bytes()[1..]);
     out.extend_from_slice(&[kind, flags, 0, 0, 0, stream]);
     out.extend_from_slice(payload);
 }
 
-/// Literal header fields without indexing, short as they are.
+/// Encodes short literal header fields without indexing.
 fn fields(out: &mut Vec<u8>, fields: &[(&str, &[u8])]) {
     for (name, value) in fields {
         let value = &value[..value.len().min(120)];
@@ -240,7 +243,7 @@ fn fields(out: &mut Vec<u8>, fields: &[(&str, &[u8])]) {
     }
 }
 
-/// The frames of a gRPC answer: SETTINGS, a head, each message in a frame, and the status.
+/// Returns the frames of a gRPC response: SETTINGS, the headers, each message, and the status.
 pub fn messages(messages: &[&[u8]]) -> Vec<u8> {
     let mut out = Vec::new();
     frame(&mut out, 4, 0, 0, &[]);
@@ -261,7 +264,7 @@ pub fn messages(messages: &[&[u8]]) -> Vec<u8> {
     out
 }
 
-/// The frames of a gRPC answer that is a status and nothing else: its code, a space, and what it says.
+/// Returns the frames of a gRPC response that has only a status. The input is the code, a space, and the message.
 pub fn status(text: &[u8]) -> Vec<u8> {
     let at = text.iter().position(|byte| *byte == b' ').unwrap_or(text.len());
     let (code, said) = (&text[..at], text.get(at + 1..).unwrap_or_default());
@@ -273,7 +276,7 @@ pub fn status(text: &[u8]) -> Vec<u8> {
     out
 }
 
-/// Answers to begin with, as inputs of the target `connections`.
+/// Returns the seed inputs for the `connections` target.
 #[cfg(test)]
 pub fn seeds() -> Vec<Vec<u8>> {
     use super::grpc::pb;

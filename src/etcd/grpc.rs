@@ -1,5 +1,5 @@
-//! gRPC to one member: one HTTP/2 connection over the dialed stream, opened by the first call, used by all, closed on
-//! demand (a member with open client connections takes a second longer to stop).
+//! gRPC to one member. The first call opens one HTTP/2 connection over the dialed stream, and all calls share it. It
+//! can be closed on demand, because a member with open client connections takes a second longer to stop.
 
 use std::pin::Pin;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -19,27 +19,27 @@ use super::error::{Denial, EtcdError, shown};
 use super::stream::{self, Fault, Lifetime};
 use super::tls::Protocol;
 
-/// The messages and clients that `build.rs` makes of `proto/rpc.proto`.
+/// The messages and clients that `build.rs` generates from `proto/rpc.proto`.
 pub(super) mod pb {
     #![allow(clippy::all, clippy::pedantic)]
     tonic::include_proto!("etcdserverpb");
 }
 
-/// Receive windows: large enough that a snapshot is not slowed by a 200 ms round trip at 100 Mbit/s.
+/// The receive windows, large enough that a 200 ms round trip does not slow a snapshot at 100 Mbit/s.
 const STREAM_WINDOW: u32 = 2 * 1024 * 1024;
 const CONNECTION_WINDOW: u32 = 4 * 1024 * 1024;
 
-/// The metadata that a token goes by. etcd has read it since 3.0; "authorization" it reads only from 3.3 on.
+/// The metadata key for the auth token. etcd has read it since 3.0, but reads "authorization" only since 3.3.
 const TOKEN: HeaderName = HeaderName::from_static("token");
 
-/// One open HTTP/2 connection, as tonic's generated clients want it.
+/// One open HTTP/2 connection, in the form that tonic's generated clients need.
 #[derive(Clone)]
 pub(super) struct Channel {
     sender: SendRequest<tonic::body::Body>,
     fault: Fault,
-    /// Which of the connections of this client it is.
+    /// The sequence number of this connection within its client.
     pub number: u64,
-    /// Goes with each request.
+    /// The auth token that is sent with each request.
     pub token: Option<HeaderValue>,
 }
 
@@ -68,12 +68,12 @@ struct Connection {
 #[derive(Default)]
 pub(super) struct Grpc {
     open: Mutex<Option<Connection>>,
-    /// How many were opened so far.
+    /// The number of connections opened so far.
     opened: AtomicU64,
 }
 
 impl Grpc {
-    /// The open connection, or a new one. The caller bounds the time.
+    /// Returns the open connection, or a new one. The caller applies the timeout.
     async fn channel(&self, endpoint: &Endpoint, request: &str) -> Result<Channel, EtcdError> {
         let mut open = self.open.lock().await;
         if let Some(connection) = &*open
@@ -88,8 +88,8 @@ impl Grpc {
         Ok(channel)
     }
 
-    /// Makes one call within `deadline`, connecting first where there is no connection. With the answer comes, for one that
-    /// goes on, what will say why its connection broke, should it.
+    /// Makes one call within `deadline`, connecting first if needed. Also returns the [`Fault`] that explains a later
+    /// connection failure, for streaming responses.
     pub(super) async fn begin<T, F>(
         &self,
         endpoint: &Endpoint,
@@ -111,7 +111,7 @@ impl Grpc {
         match tokio::time::timeout(deadline, work).await {
             Ok(answer) => answer,
             Err(_) => {
-                // Whatever is stuck would be stuck for the next call as well.
+                // A stuck connection would block the next call too.
                 self.close().await;
                 let (endpoint, request) = (endpoint.label.clone(), request.to_owned());
                 Err(EtcdError::Deadline { endpoint, request, deadline })
@@ -137,13 +137,14 @@ async fn connect(endpoint: &Endpoint, request: &str, number: u64) -> Result<Conn
         .await
         .map_err(|error| stream::broken(endpoint, &fault, request, &error))?;
     lifetime.0.spawn(async move {
-        // What breaks the connection is told to the calls that are under way on it.
+        // The calls in flight report any connection error.
         let _ = connection.await;
     });
     Ok(Connection { channel: Channel { sender, fault, number, token: None }, lifetime })
 }
 
-/// Tells etcd's answers from a broken connection and from something that is no etcd.
+/// Converts a gRPC status into an error, distinguishing etcd's responses from a broken connection and from a server
+/// that is not etcd.
 pub(super) fn explain(endpoint: &Endpoint, fault: &Fault, request: &str, status: &Status) -> EtcdError {
     if let Some(cause) = std::error::Error::source(status) {
         return stream::broken(endpoint, fault, request, cause);
@@ -153,9 +154,9 @@ pub(super) fn explain(endpoint: &Endpoint, fault: &Fault, request: &str, status:
         return denied::by_v3(endpoint, request, denial, said);
     }
     let (endpoint, request) = (endpoint.label.clone(), request.to_owned());
-    // A proxy's 404 page is turned into `Unimplemented` by gRPC's rules: it says nothing of etcd.
+    // gRPC maps a proxy's 404 page to `Unimplemented`, which says nothing about etcd.
     if said.starts_with("grpc-status header missing") || said.starts_with("protocol error: ") {
-        let (expected, seen) = ("a gRPC answer", shown(said.as_bytes()));
+        let (expected, seen) = ("a gRPC response", shown(said.as_bytes()));
         return EtcdError::Malformed { endpoint, request, expected, seen };
     }
     match status.code() {

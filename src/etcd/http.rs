@@ -1,5 +1,5 @@
-//! HTTP/1.1 to one member: `/version`, `/health` and the v2 API. One idle connection is kept for the next request.
-//! Every request has a deadline and every body a limit.
+//! HTTP/1.1 to one member, for `/version`, `/health` and the v2 API. One idle connection is kept for the next request.
+//! Every request has a timeout, and every body has a size limit.
 
 use bytes::Bytes as Chunk;
 use http::{HeaderMap, HeaderValue, Method, StatusCode};
@@ -16,10 +16,10 @@ use super::stream::{self, Fault, Lifetime};
 use super::tls::Protocol;
 use crate::units::Bytes;
 
-/// Most bytes of an ordinary answer: a member list of a thousand members fits.
+/// The maximum size of a buffered response. A list of a thousand members fits.
 pub(super) const ANSWER_LIMIT: Bytes = Bytes::mebi(1);
 
-/// A whole answer.
+/// A fully buffered response.
 #[derive(Debug)]
 pub(super) struct Answer {
     pub status: StatusCode,
@@ -27,13 +27,13 @@ pub(super) struct Answer {
     pub body: Vec<u8>,
 }
 
-/// What is sent.
+/// A request to send.
 pub(super) struct Question<'a> {
     pub method: Method,
-    /// Starts with `/`; query included.
+    /// Starts with `/`, and includes the query.
     pub path: &'a str,
     pub form: Option<String>,
-    /// Instead of a form.
+    /// A JSON body, as an alternative to a form.
     pub json: Option<String>,
 }
 
@@ -42,7 +42,7 @@ impl<'a> Question<'a> {
         Self { method: Method::GET, path, form: None, json: None }
     }
 
-    /// For messages: `GET /version`.
+    /// Returns the label for messages: `GET /version`.
     pub(super) fn label(&self) -> String {
         format!("{} {}", self.method, self.path)
     }
@@ -54,7 +54,7 @@ struct Connection {
     lifetime: Lifetime,
 }
 
-/// An answer whose body is still on its way. The connection lives as long as this does.
+/// A response whose body is still being received. It keeps the connection alive.
 pub(super) struct Streamed {
     pub headers: HeaderMap,
     pub body: Incoming,
@@ -68,7 +68,7 @@ pub(super) struct Http {
 }
 
 impl Http {
-    /// `basic`: the user and password that go with it.
+    /// Sends a request. `basic` is the Basic authorization header, if any.
     pub(super) async fn ask(
         &self,
         endpoint: &Endpoint,
@@ -94,18 +94,19 @@ impl Http {
         let response = send(endpoint, &mut connection, question, basic).await?;
         let (parts, body) = response.into_parts();
         let body = whole(endpoint, &connection.fault, question, body).await?;
-        // One idle connection is enough: a member is asked one thing after the other.
+        // One idle connection is enough, because requests to a member are sequential.
         self.idle.lock().await.get_or_insert(connection);
         Ok(Answer { status: parts.status, headers: parts.headers, body })
     }
 
-    /// The idle connection, unless the member has closed it meanwhile.
+    /// Returns the idle connection, unless the member has closed it.
     async fn usable(&self) -> Option<Connection> {
         let mut connection = self.idle.lock().await.take()?;
         connection.sender.ready().await.is_ok().then_some(connection)
     }
 
-    /// For answers too large to hold: the head within the deadline, the body as the caller reads it.
+    /// Sends a request whose response is too large to buffer. The timeout covers the headers, and the caller reads the
+    /// body.
     pub(super) async fn stream(
         &self,
         endpoint: &Endpoint,
@@ -144,7 +145,7 @@ pub(super) fn unexpected_status(
     status: StatusCode,
     body: &[u8],
 ) -> EtcdError {
-    // etcd's v2 API says no more than this: a wrong password, an unknown user and one without the right look alike.
+    // etcd's v2 API does not distinguish a wrong password, an unknown user and a missing permission.
     if status == StatusCode::UNAUTHORIZED {
         return denied::by_v2(endpoint, &question.label(), body);
     }
@@ -163,7 +164,7 @@ async fn connect(endpoint: &Endpoint, question: &Question<'_>) -> Result<Connect
         .await
         .map_err(|error| stream::broken(endpoint, &fault, &question.label(), &error))?;
     lifetime.0.spawn(async move {
-        // What breaks the connection is told to the request that is under way on it.
+        // The request in flight reports any connection error.
         let _ = connection.await;
     });
     Ok(Connection { sender, fault, lifetime })
@@ -178,7 +179,7 @@ async fn send(
     let mut request = http::Request::builder()
         .method(question.method.clone())
         .uri(question.path)
-        // The forward leads to one member whatever this says; etcd does not look at it unless told to.
+        // The forwarded connection reaches one member regardless of this header, and etcd ignores it by default.
         .header(http::header::HOST, "etcd")
         .header(http::header::USER_AGENT, concat!("quorate/", env!("CARGO_PKG_VERSION")));
     if let Some(basic) = basic {

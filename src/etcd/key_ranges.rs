@@ -3,12 +3,12 @@
 //! etcd walks its index from the start of a range to the end, whatever the limit, because it reports the number of keys
 //! in the range. Paging with an open range end is therefore quadratic, and up to 3.1 every walk blocks writes.
 //!
-//! Where a snapshot of the key space is at hand, a sample of its keys splits it into ranges of about a page, and etcd walks
-//! each key about once.
+//! If a snapshot of the key space is available, a sample of its keys splits it into ranges of about a page, and etcd
+//! walks each key about once.
 //!
-//! Otherwise the cursor treats keys as bit strings and ends each range where a bit prefix of its start ends. It lengthens the prefix
-//! when a range holds many pages, and shortens it when a range is exhausted. Consecutive ranges always touch, so a poor
-//! choice costs time but never skips a key.
+//! Otherwise the cursor treats keys as bit strings and ends each range where a bit prefix of its start ends. It
+//! lengthens the prefix when a range holds many pages, and shortens it when a range is exhausted. Consecutive ranges
+//! always touch, so a poor choice costs time but never skips a key.
 
 use std::collections::BTreeSet;
 
@@ -54,7 +54,7 @@ impl<'a> RangeCursor<'a> {
         Self { splits, range, last_key: None, forks: BTreeSet::new(), stride: 0 }
     }
 
-    /// The range to request next, or `None` when all keys have been read.
+    /// Returns the range to request next, or `None` when all keys have been read.
     pub(super) fn range(&self) -> Option<&KeyRange> {
         self.range.as_ref()
     }
@@ -83,7 +83,7 @@ impl<'a> RangeCursor<'a> {
         self.range = Some(KeyRange { start: [last, &[0]].concat(), end: narrower.unwrap_or(end) });
     }
 
-    /// The range that starts at the end of an exhausted one.
+    /// Returns the range that starts at the end of an exhausted one.
     fn range_after(&self, start: Vec<u8>) -> Option<KeyRange> {
         if start == NO_END {
             return None;
@@ -106,14 +106,14 @@ fn up_to_next_split(start: Vec<u8>, splits: &[Vec<u8>]) -> KeyRange {
     KeyRange { start, end }
 }
 
-/// The length in bits of the longest common prefix.
+/// Returns the length in bits of the longest common prefix.
 fn shared_bits(one: &[u8], other: &[u8]) -> usize {
     let bytes = one.iter().zip(other).take_while(|(one, other)| one == other).count();
     let bits = one.get(bytes).zip(other.get(bytes)).map_or(0, |(one, other)| (one ^ other).leading_zeros());
     bytes * 8 + bits as usize
 }
 
-/// The smallest key above all that share the first `bits` bits of `key`, if there is one.
+/// Returns the smallest key above all that share the first `bits` bits of `key`, if there is one.
 fn prefix_end(key: &[u8], bits: usize) -> Option<Vec<u8>> {
     let mask = |bit: usize| 0x80u8 >> (bit % 8);
     let last_zero = (0..bits.min(key.len() * 8)).rev().find(|&bit| key[bit / 8] & mask(bit) == 0)?;

@@ -1,13 +1,16 @@
-//! As whom a member is asked where authentication is on: the user of the spec, and what the member gave that user.
+//! Logs in to a member as the spec's user if authentication is enabled, and keeps the resulting credentials.
 //!
-//! Nothing is sent before a member says that it lets nobody in unknown: a cluster without authentication never sees the
-//! password, and one without a quorum, which nobody can log in to, still answers what its version tells everybody.
+//! No credentials are sent until a member denies an anonymous request. So a cluster without authentication never sees
+//! the password, and a cluster without a quorum, where logins fail, still serves the requests that its version allows
+//! anonymously.
 //!
-//! For the v3 API that is a token, which lasts until the member is restarted, its time is up (five minutes without use for
-//! simple ones) or users are changed; then one more is asked for, once a request. It is used on the connection that it came
-//! by and on no later one: a simple token ends with the raft index of its login, and a member whose log is behind that, as
-//! after a restore, does not refuse it but waits for the index (observed 3.5.33: until the client gives up). For the v2 API it is the password
-//! itself, along with each request from then on (HTTP Basic; there is nothing else).
+//! The v3 API uses a token. It is valid until the member restarts, it expires (after five idle minutes for simple
+//! tokens), or users change. A new one is then requested, at most once per request. A token is only used on the
+//! connection that it was issued on. A simple token ends with the raft index of its login, and a member whose log is
+//! behind that index, as after a restore, waits for the index instead of rejecting the token (observed 3.5.33: until
+//! the client gives up).
+//!
+//! The v2 API only supports HTTP Basic, so the password itself is sent with every later request.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
@@ -24,11 +27,11 @@ use super::stream::Fault;
 use super::v3::origin;
 use super::{AuthState, Endpoint};
 
-/// What etcd says where nobody can log in because nobody needs to.
+/// etcd's response to a login while authentication is disabled.
 const NOT_ENABLED: &str = "authentication is not enabled";
 const AUTHENTICATE: &str = "Authenticate";
 
-/// A user of etcd's own authentication.
+/// The credentials of an etcd user.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Login {
     pub user: String,
@@ -41,18 +44,18 @@ impl std::fmt::Debug for Login {
     }
 }
 
-/// What a member gave our user.
+/// The login state for one member.
 #[derive(Default)]
 pub(super) struct Pass {
     held: Mutex<Held>,
-    /// The v2 API has asked for a password.
+    /// The v2 API has requested a password.
     basic: AtomicBool,
 }
 
 #[derive(Clone, Default)]
 struct Held {
     entry: Entry,
-    /// Counts how often somebody has tried to log in: a request that was denied with an older one takes what there is now.
+    /// The number of login attempts so far. A request that was denied before the latest attempt reuses its result.
     number: u64,
 }
 
@@ -62,16 +65,16 @@ enum Entry {
     NotAsked,
     Token {
         token: HeaderValue,
-        /// The number of the connection that it came by.
+        /// The number of the connection that the token was issued on.
         connection: u64,
     },
-    /// Authentication is off.
+    /// Authentication is disabled.
     Open,
     Refused(EtcdError),
 }
 
 impl Entry {
-    /// What goes with a request on this connection.
+    /// Returns the token to send on this connection.
     fn token_on(&self, number: u64) -> Option<HeaderValue> {
         match self {
             Self::Token { token, connection } => Some(token.clone()).filter(|_| *connection == number),
@@ -81,21 +84,21 @@ impl Entry {
 }
 
 impl Pass {
-    /// What goes with a request of the v2 API.
+    /// Returns the authorization header for a v2 request.
     pub(super) fn basic(&self, endpoint: &Endpoint) -> Option<HeaderValue> {
         let login = endpoint.login.as_ref().filter(|_| self.basic.load(Ordering::Relaxed))?;
         let text = base64::engine::general_purpose::STANDARD.encode(format!("{}:{}", login.user, login.password));
         secret_header(&format!("Basic {text}"))
     }
 
-    /// A request that went without was denied: whether it is worth another one.
+    /// Enables Basic authentication after an anonymous request was denied. Returns whether a retry can help.
     pub(super) fn start_basic(&self, endpoint: &Endpoint) -> bool {
         self.basic.store(true, Ordering::Relaxed);
         endpoint.login.is_some()
     }
 }
 
-/// Never shown by what logs headers, and never kept in a compression table.
+/// Returns a sensitive header value, which is never logged and never stored in a compression table.
 fn secret_header(text: &str) -> Option<HeaderValue> {
     let mut value = HeaderValue::try_from(text).ok()?;
     value.set_sensitive(true);
@@ -103,8 +106,8 @@ fn secret_header(text: &str) -> Option<HeaderValue> {
 }
 
 impl Client {
-    /// Makes one call as whoever we are to this member, logging in where it wants that: so at most two calls and one login,
-    /// each within `deadline`.
+    /// Makes one call, logging in if the member requires it. This takes at most two calls and one login, each within
+    /// `deadline`.
     pub(super) async fn begin<R, T, F>(
         &self,
         name: &str,
@@ -138,7 +141,7 @@ impl Client {
         }
     }
 
-    /// What there is after one more login than at `denied`.
+    /// Logs in, unless another request has done so since attempt number `denied`, and returns the result.
     async fn log_in(&self, login: &Login, denied: u64, deadline: Duration) -> Result<Entry, EtcdError> {
         let mut held = self.inner.pass.held.lock().await;
         if held.number == denied {
@@ -151,7 +154,7 @@ impl Client {
         }
     }
 
-    /// Asks for a token. An entry of the raft log that every member with the v3 API knows.
+    /// Requests a token. This appends a raft entry that every member with the v3 API knows.
     async fn authenticate(&self, login: &Login, deadline: Duration) -> Result<Entry, EtcdError> {
         let request = pb::AuthenticateRequest { name: login.user.clone(), password: login.password.clone() };
         let connection = AtomicU64::new(0);
@@ -162,7 +165,7 @@ impl Client {
         match self.inner.grpc.begin(&self.inner.endpoint, AUTHENTICATE, deadline, on_channel).await {
             Ok((told, _)) => match secret_header(&told.token).filter(|token| !token.is_empty()) {
                 Some(token) => Ok(Entry::Token { token, connection: connection.into_inner() }),
-                // It is not shown: it may be a token all the same.
+                // Do not show the value, because it may still be a token.
                 None => Err(self.unexpected(AUTHENTICATE, "a token", "something else".to_owned())),
             },
             Err(EtcdError::Refused { said, .. }) if said.contains(NOT_ENABLED) => Ok(Entry::Open),
@@ -170,9 +173,9 @@ impl Client {
         }
     }
 
-    /// Whether authentication is on, as a read without a user tells that goes no further than this member. Unknown where it
-    /// is allowed to a client that shows a certificate: it may be allowed to the user that this names. The call AuthStatus
-    /// would know, and must not be used: it writes an entry into the raft log on which members below 3.5 panic.
+    /// Determines whether authentication is enabled, by an anonymous serializable read. If that succeeds for a client
+    /// with a certificate, the state is unknown, because the certificate may name a user. Do not use the AuthStatus
+    /// call: it appends a raft entry on which members below 3.5 panic.
     pub async fn auth_state(&self) -> Result<AuthState, EtcdError> {
         let inner = &self.inner;
         let name = "Range (one key)";
@@ -189,8 +192,9 @@ impl Client {
         }
     }
 
-    /// The same as a login with the name of nobody tells, where the version checks it in this order (`login-tells-off` in the
-    /// knowledge). Nothing is written into the raft log: the name fails before that.
+    /// Determines whether authentication is enabled, by a login with an empty name. This works on versions that check
+    /// in this order (`login-tells-off` in the knowledge). It appends no raft entry, because the name is rejected
+    /// first.
     pub async fn auth_state_by_login(&self) -> Result<AuthState, EtcdError> {
         let nobody = Login { user: String::new(), password: String::new() };
         match self.authenticate(&nobody, self.inner.endpoint.deadline).await {
@@ -200,7 +204,7 @@ impl Client {
         }
     }
 
-    /// The names of all users.
+    /// Returns the names of all users.
     pub async fn users(&self) -> Result<Vec<String>, EtcdError> {
         let deadline = self.inner.endpoint.deadline;
         let list = |channel, request| async move {
@@ -209,14 +213,14 @@ impl Client {
         self.begin("UserList", pb::AuthUserListRequest {}, deadline, list).await.map(|(told, _)| told.users)
     }
 
-    /// Whether this member lets a user in who gives no password. One that is refused for whatever reason is not let in.
+    /// Whether this member authenticates the user without a password. Any failure counts as no.
     pub async fn lets_in_without_password(&self, user: &str) -> bool {
         let login = Login { user: user.to_owned(), password: String::new() };
         matches!(self.authenticate(&login, self.inner.endpoint.deadline).await, Ok(Entry::Token { .. }))
     }
 
-    /// Whether a snapshot would be given: of all that quorate asks for it takes the most, the role root. Of the answer only
-    /// the beginning is read.
+    /// Checks that the client may take a snapshot, which needs the root role, the highest privilege that quorate uses.
+    /// Only the start of the response is read.
     pub async fn may_take_snapshots(&self) -> Result<(), EtcdError> {
         let endpoint = &self.inner.endpoint;
         let (mut stream, fault) = self.begin_snapshot().await?;

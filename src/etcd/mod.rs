@@ -1,9 +1,10 @@
-//! Etcd: talks to etcd members (v3 by gRPC, v2 by HTTP), and knows the snapshot file format.
+//! A client for etcd members (v3 over gRPC, v2 over HTTP), and the snapshot file format.
 //!
-//! In comes an [`Endpoint`]: a way to open a byte stream to one member's client port, and TLS material. Out come typed
-//! answers, or an [`EtcdError`] that says which endpoint, which request, and what was seen. Facts about versions come
-//! in as arguments. This room never trusts an answer (every body, list and wait is bounded), never retries (but once,
-//! where a member wants a login first), never reaches past the one endpoint, and knows nothing of hosts and nothing of plans.
+//! The input is an [`Endpoint`]: a way to open a byte stream to one member's client port, and TLS material. The outputs
+//! are typed responses, or an [`EtcdError`] that names the endpoint, the request and what was received. Facts about
+//! versions are passed in as arguments. This module never trusts a response (every body, list and wait has a limit),
+//! never retries (except once, if a member requires a login), never contacts another endpoint, and knows nothing about
+//! hosts or plans.
 
 mod admin;
 mod answers;
@@ -52,25 +53,26 @@ pub use v2tree::{V2Key, V2Node, V2Tree};
 
 use crate::units::{Bytes, ClusterId, MemberId, RaftIndex, RaftTerm, Revision, Sha256};
 
-/// Opens a byte stream to a member's client port: through a host's connection, or straight. A TCP stream must have
-/// Nagle's algorithm off: with it, each gRPC call waits 40 ms for a delayed acknowledgement (seen on loopback).
+/// Opens a byte stream to a member's client port, through a host's connection or directly. A TCP stream must have
+/// Nagle's algorithm disabled. Otherwise each gRPC call waits 40 ms for a delayed acknowledgment (observed on
+/// loopback).
 pub type Dialer = Arc<
     dyn Fn() -> Pin<Box<dyn Future<Output = std::io::Result<Box<dyn crate::host::ByteStream>>> + Send>> + Send + Sync,
 >;
 
-/// TLS material, PEM texts. Held in memory only.
+/// TLS material as PEM text. It is kept in memory only.
 #[derive(Clone, Default)]
 pub struct TlsAccess {
     pub ca_pem: Option<String>,
     pub cert_pem: Option<String>,
     pub key_pem: Option<String>,
-    /// The certificate that the member shows, as it was read on its host.
+    /// The certificate that the member presents, as read from its host.
     pub shown_pem: Option<String>,
-    /// The name or address that the server's certificate must be for: the host of the client URL.
+    /// The name or address that the server's certificate must be valid for: the host of the client URL.
     pub server_name: String,
 }
 
-/// Where a member answers `/version`, `/health` and the v2 API.
+/// A port on which a member serves `/version`, `/health` and the v2 API.
 #[derive(Clone)]
 pub struct HttpPort {
     pub label: String,
@@ -85,22 +87,22 @@ pub struct Endpoint {
     pub label: String,
     pub dial: Dialer,
     pub tls: Option<TlsAccess>,
-    /// Where its HTTP may be: from 3.4.25 and 3.5.8 on `listen-client-http-urls` takes it away from the port of gRPC. The likeliest
-    /// place first; empty where both are at `dial`.
+    /// The ports on which the member may serve HTTP, most likely first. Since 3.4.25 and 3.5.8,
+    /// `listen-client-http-urls` moves HTTP off the gRPC port. Empty if both are at `dial`.
     pub http: Vec<HttpPort>,
-    /// The user to ask as, where authentication is on.
+    /// The user to log in as, if authentication is enabled.
     pub login: Option<Login>,
-    /// Bound of each single request, from dialing to the end of the answer; where it takes a login, of that and of the
-    /// second try as well. Of an answer that is streamed (snapshot,
-    /// v2 tree): bound of its head, and the window in which it must make progress.
+    /// The timeout of each request, from dialing to the end of the response. If a login is needed, the login and the
+    /// retry have the same timeout. For a streamed response (snapshot, v2 tree), it limits the wait for the headers and
+    /// is the window in which the stream must make progress.
     pub deadline: Duration,
 }
 
-/// What the v2 API holds.
+/// A summary of the v2 store's contents.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct V2Content {
     pub keys: u64,
-    /// Of all keys and directories as JSON: about what they take in a raft snapshot.
+    /// The size of all keys and directories as JSON, which approximates their size in a raft snapshot.
     pub size: crate::units::Bytes,
     /// `user root`, `role guest`, `directory /empty`.
     pub others: Vec<String>,
@@ -134,7 +136,7 @@ pub struct StatusAnswer {
     pub errors: Vec<String>,
     pub is_learner: bool,
     pub storage_version: Option<String>,
-    /// Where a downgrade is enabled, the minor that it leads to (3.6+).
+    /// The target minor version, if a downgrade is enabled (3.6+).
     pub downgrade_to: Option<crate::units::Minor>,
 }
 
@@ -147,7 +149,7 @@ pub struct V2Status {
     pub raft_term: RaftTerm,
 }
 
-/// What a key space holds: how many keys, and one digest over all of them.
+/// A summary of a key space: the number of keys, and one digest of all of them.
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct KeyDigest {
@@ -156,21 +158,21 @@ pub struct KeyDigest {
     pub digest: Sha256,
 }
 
-/// Whom a read asks.
+/// The consistency level of a read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Consistency {
-    /// The cluster: needs a quorum, sees all that was acknowledged.
+    /// Needs a quorum, and sees every acknowledged write.
     Linearizable,
-    /// The member alone: answers without a quorum, may lag behind.
+    /// Served by the member alone, without a quorum. It may be stale.
     Serializable,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MemberList {
     pub cluster_id: ClusterId,
-    /// Who answered.
+    /// The member that responded.
     pub member_id: MemberId,
-    /// Sorted by id.
+    /// Sorted by ID.
     pub members: Vec<ListedMember>,
 }
 
@@ -185,6 +187,6 @@ pub struct KeyValue {
 pub enum AuthState {
     On,
     Off,
-    /// A client that may be allowed in by its certificate, and no answer that tells.
+    /// The client may be authenticated by its certificate, and no response reveals the state.
     Unknown,
 }

@@ -9,18 +9,19 @@ use super::key_ranges::{KeyRange, PageBounds, RangeCursor};
 use super::v3::NO_END;
 use crate::units::{Bytes, Revision};
 
-/// Most bytes of one page. A single key with its value cannot be larger (etcd's own limit is 1.5 MB by default).
+/// The maximum size of a page. A single key with its value cannot be larger (etcd's own limit is 1.5 MB by default).
 pub(super) const PAGE_LIMIT: Bytes = Bytes::mebi(16);
-/// What a page should hold: large enough that the round trip does not matter, small enough for memory.
+/// The target size of a page: large enough that the round trip does not matter, and small enough for memory.
 const PAGE_AIM: Bytes = Bytes::mebi(1);
 /// The first page is small, because the size of the values is not known yet.
 const FIRST_PAGE_KEYS: u64 = 16;
-/// Most keys of one page, however small they are: up to 3.1, etcd blocks writes while it reads a page.
+/// The maximum number of keys in a page, however small they are. Up to 3.1, etcd blocks writes while it reads a page.
 const MAX_PAGE_KEYS: u64 = 2_000;
 
-/// The slowest line that a page is given time for, in bytes a second; beside it there is time for twice what a page should hold.
+/// The slowest connection that a page's timeout allows for, in bytes per second. The timeout covers twice the target
+/// page size.
 const SLOWEST: u64 = 32 * 1024;
-/// For a page, beyond what any request has.
+/// The extra time for a page, in addition to the normal request timeout.
 const PAGE_TIME: Duration = Duration::from_secs(2 * PAGE_AIM.0 / SLOWEST);
 
 const CALL: &str = "Range (digest)";
@@ -46,7 +47,8 @@ impl<'a> Pages<'a> {
         Self { client, cursor: RangeCursor::new(splits), limit: FIRST_PAGE_KEYS }
     }
 
-    /// The next page at `revision`, or at the member's newest revision. A page may be empty. An error does not move the position.
+    /// Returns the next page at `revision`, or at the member's newest revision. A page may be empty. An error does not
+    /// move the position.
     pub(super) async fn next(&mut self, revision: Option<Revision>) -> Result<Option<Page>, EtcdError> {
         let Some(mut range) = self.cursor.range().cloned() else { return Ok(None) };
         let response = loop {
@@ -77,14 +79,14 @@ impl<'a> Pages<'a> {
 }
 
 impl Client {
-    /// The first `limit` keys of a range, from this member's own store.
+    /// Reads the first `limit` keys of a range from this member's own store.
     pub(super) async fn read_range(
         &self,
         range: &KeyRange,
         revision: Option<Revision>,
         limit: u64,
     ) -> Result<pb::RangeResponse, EtcdError> {
-        // etcd takes revision 0 for the newest.
+        // etcd treats revision 0 as the newest.
         let revision = revision.unwrap_or(Revision(0));
         let request = pb::RangeRequest {
             key: range.start.clone(),
@@ -96,7 +98,7 @@ impl Client {
         };
         let response = self.range(CALL, request, self.inner.endpoint.deadline + PAGE_TIME).await;
         let response = response.map_err(|error| error.about(revision))?;
-        // Keys outside the range would make the caller read in circles.
+        // Keys outside the range would make the caller loop forever.
         let is_inside = |kv: &pb::KeyValue| kv.key >= range.start && (range.end == NO_END || kv.key < range.end);
         if !response.kvs.iter().all(is_inside) {
             return Err(self.unexpected(CALL, "keys in the requested range", "a key outside it".to_owned()));
@@ -105,7 +107,7 @@ impl Client {
     }
 }
 
-/// The page was too large for the client, or for a slow connection.
+/// Whether the page was too large for the client, or for a slow connection.
 fn needs_smaller_page(error: &EtcdError) -> bool {
     match error {
         EtcdError::Refused { said, .. } => {
@@ -115,7 +117,7 @@ fn needs_smaller_page(error: &EtcdError) -> bool {
     }
 }
 
-/// How many keys the next page should have, after one of `keys` keys and `bytes` bytes.
+/// Returns how many keys the next page should have, after one of `keys` keys and `bytes` bytes.
 fn next_limit(keys: u64, bytes: u64) -> u64 {
     let average = (bytes / keys.max(1)).max(1);
     (PAGE_AIM.0 / average).clamp(1, MAX_PAGE_KEYS)

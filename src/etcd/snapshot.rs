@@ -1,7 +1,7 @@
-//! Snapshots of the v3 key space: streamed from a member, and checked as files.
+//! Streams snapshots of the v3 key space from a member, and verifies snapshot files.
 //!
-//! A snapshot is the member's bbolt file and, after it, the SHA-256 of it: so its size is 32 more than a multiple of
-//! 512. Files come back from disks and people later on, so each way of being wrong has its own error.
+//! A snapshot is the member's bbolt file followed by its SHA-256, so its size is 32 more than a multiple of 512. Files
+//! are later read back from disk or supplied by users, so each kind of damage has its own error.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -17,49 +17,51 @@ use super::stream::Fault;
 use super::v3::origin;
 use crate::units::{Bytes, Sha256};
 
-/// The digest at the end.
+/// The size of the trailing digest.
 const TRAILER: usize = 32;
 /// bbolt writes whole sectors.
 const SECTOR: u64 = 512;
-/// What must arrive within each window of a stream, unless it ends.
+/// The minimum that a stream must deliver in each window, unless it ends.
 const LEAST_PROGRESS: Bytes = Bytes(16 * 1024);
 /// The file must hold at least its two meta pages.
 const SMALLEST: u64 = 2 * 1024;
 pub(super) const CALL: &str = "Snapshot";
 
-/// What a snapshot is.
+/// The size and digest of a snapshot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct SnapshotFacts {
-    /// With the digest at its end.
+    /// The size, including the trailing digest.
     pub size: Bytes,
-    /// Of the database: what stands at the end of the file.
+    /// The digest of the database, which is stored at the end of the file.
     pub sha256: Sha256,
 }
 
-/// Why a file is not a good snapshot.
+/// Why a file is not a valid snapshot.
 #[derive(Debug, thiserror::Error)]
 pub enum SnapshotFileError {
     #[error("{path}: cannot be read: {reason}")]
     Unreadable { path: PathBuf, reason: String },
-    #[error("{path}: {size} bytes are too few for a snapshot")]
+    #[error("{path}: {size} bytes is too small for a snapshot")]
     TooSmall { path: PathBuf, size: u64 },
     #[error(
-        "{path}: no digest at its end ({size} bytes, a multiple of {SECTOR}): a copied database file, not a saved snapshot"
+        "{path}: no digest at its end ({size} bytes, a multiple of {SECTOR}): this is a copied database file, not a \
+         saved snapshot"
     )]
     NoDigest { path: PathBuf, size: u64 },
     #[error(
-        "{path}: cut short, or more was written to it: {size} bytes are not whole sectors of {SECTOR} bytes and a digest of {TRAILER}"
+        "{path}: truncated or appended to: {size} bytes is not a whole number of {SECTOR}-byte sectors plus a \
+         {TRAILER}-byte digest"
     )]
     Cut { path: PathBuf, size: u64 },
-    #[error("{path}: not what etcd sent: the digest at its end is {told}, its content has {computed}")]
+    #[error("{path}: damaged: the digest at its end is {told}, but its content has {computed}")]
     Damaged { path: PathBuf, told: Sha256, computed: Sha256 },
-    #[error("{path}: whole, but its content is not a bbolt database")]
+    #[error("{path}: the digest matches, but the content is not a bbolt database")]
     NotADatabase { path: PathBuf },
-    #[error("{path}: a good snapshot, but another one: its digest is {found}, {expected} was recorded")]
+    #[error("{path}: a valid snapshot, but not the expected one: its digest is {found}, but {expected} was recorded")]
     AnotherSnapshot { path: PathBuf, found: Sha256, expected: Sha256 },
 }
 
-/// Digests a snapshot as it comes, in pieces of any size, holding the last 32 bytes back.
+/// Hashes a snapshot as it arrives in chunks of any size, holding back the last 32 bytes.
 #[derive(Default)]
 struct Trailed {
     hash: sha2::Sha256,
@@ -76,14 +78,14 @@ impl Trailed {
         self.held.drain(..sure);
     }
 
-    /// The digest that was told (`None`: not even 32 bytes came) and the one that was computed.
+    /// Returns the trailing digest (`None` if fewer than 32 bytes arrived) and the computed one.
     fn finish(self) -> (Option<Sha256>, Sha256) {
         let told = <[u8; TRAILER]>::try_from(self.held.as_slice()).ok().map(Sha256);
         (told, Sha256(self.hash.finalize().into()))
     }
 }
 
-/// Notices a stream that goes too slowly to ever end.
+/// Detects a stream that is too slow to ever finish.
 pub(super) struct Pace {
     window: Duration,
     since: Instant,
@@ -119,11 +121,12 @@ impl Pace {
     }
 }
 
-/// Called with the bytes so far and the size that the member announced.
+/// Called with the bytes received so far and the size that the member announced.
 pub type SnapshotProgress<'a> = &'a (dyn Fn(Bytes, Bytes) + Send + Sync);
 
 impl Client {
-    /// Streams a snapshot into `sink`, and checks size and digest. On an error `sink` holds something useless.
+    /// Streams a snapshot into `sink`, and checks its size and digest. After an error, the contents of `sink` are
+    /// invalid.
     pub async fn snapshot(
         &self,
         sink: &mut (dyn AsyncWrite + Send + Unpin),
@@ -147,18 +150,18 @@ impl Client {
             let total = announced.get_or_insert_with(|| {
                 piece.remaining_bytes.saturating_add(piece.blob.len() as u64).saturating_add(TRAILER as u64)
             });
-            // It would go on so without end (observed 3.1.20).
+            // etcd would send empty chunks forever (observed 3.1.20).
             if piece.blob.is_empty() && piece.remaining_bytes > 0 {
                 return Err(self.not_whole(format!(
-                    "etcd sends nothing of the {} bytes that are left: it cannot read its database file; see whether that is still where \
-                     the member has its data",
+                    "etcd sends none of the remaining {} bytes, because it cannot read its database file; check that \
+                     the file is still in the member's data directory",
                     piece.remaining_bytes
                 )));
             }
             pace.took(piece.blob.len());
             trailed.take(&piece.blob);
             if trailed.size > *total {
-                return Err(self.not_whole(format!("{} bytes were announced, {} came", total, trailed.size)));
+                return Err(self.not_whole(format!("{} bytes were announced, but {} arrived", total, trailed.size)));
             }
             sink.write_all(&piece.blob).await.map_err(sink_error)?;
             progress(Bytes(trailed.size), Bytes(*total));
@@ -177,16 +180,17 @@ impl Client {
     fn judge(&self, trailed: Trailed, announced: u64) -> Result<SnapshotFacts, EtcdError> {
         let size = trailed.size;
         if size != announced {
-            return Err(self.not_whole(format!("{announced} bytes were announced, {size} came")));
+            return Err(self.not_whole(format!("{announced} bytes were announced, but {size} arrived")));
         }
         if size < SMALLEST || size % SECTOR != TRAILER as u64 {
-            return Err(self.not_whole(format!("{size} bytes are no database and a digest")));
+            return Err(self.not_whole(format!("{size} bytes cannot be a database and a digest")));
         }
         match trailed.finish() {
             (Some(told), computed) if told == computed => Ok(SnapshotFacts { size: Bytes(size), sha256: told }),
             (told, computed) => {
                 let told = told.map_or_else(|| "missing".to_owned(), |told| told.to_string());
-                Err(self.not_whole(format!("the digest that etcd sent is {told}, what came has {computed}")))
+                Err(self
+                    .not_whole(format!("the digest that etcd sent is {told}, but the received data has {computed}")))
             }
         }
     }
@@ -197,7 +201,7 @@ impl Client {
     }
 }
 
-/// Reads a snapshot file from end to end. `expected` is the digest that was recorded when it was taken, if known.
+/// Verifies a whole snapshot file. `expected` is the digest that was recorded when it was taken, if known.
 pub async fn verify(path: &Path, expected: Option<Sha256>) -> Result<SnapshotFacts, SnapshotFileError> {
     let unreadable =
         |error: std::io::Error| SnapshotFileError::Unreadable { path: path.to_owned(), reason: error.to_string() };
@@ -242,7 +246,7 @@ pub async fn verify(path: &Path, expected: Option<Sha256>) -> Result<SnapshotFac
     }
 }
 
-/// bbolt's first page: 16 bytes of page header, then the magic number in the byte order of the member's machine.
+/// Checks bbolt's first page: a 16-byte page header, then the magic number in the byte order of the member's machine.
 fn is_bbolt(head: &[u8]) -> bool {
     const MAGIC: u32 = 0xED0C_DAED;
     let Some(magic) = head.get(16..20).and_then(|bytes| <[u8; 4]>::try_from(bytes).ok()) else { return false };

@@ -1,4 +1,4 @@
-//! What the database in a snapshot file says about itself, read without starting etcd.
+//! Reads metadata from the database in a snapshot file, without starting etcd.
 //!
 //! Bucket and key names are those of etcd's `server/storage/schema`, unchanged since 3.0.
 
@@ -24,7 +24,8 @@ const MIN_RECORD_WEIGHT: u64 = 512;
 pub(crate) struct SnapshotRevisions {
     /// The revision of the cluster when the snapshot was taken.
     pub current: Revision,
-    /// The newest revision with a record. It is lower than `current` when the last writes were deletions, and compacted.
+    /// The newest revision with a record. It is lower than `current` if the last writes were deletions that have been
+    /// compacted.
     pub last_record: Revision,
 }
 
@@ -63,11 +64,13 @@ impl SnapshotDb {
         Ok(SnapshotRevisions { current, last_record })
     }
 
-    /// A sample of the keys, in ascending order, that splits the key space into ranges of at most a page or two.
+    /// Returns a sample of the keys, in ascending order, that splits the key space into ranges of at most a page or
+    /// two.
     pub(crate) fn splits(&self) -> Result<Vec<Vec<u8>>, BoltError> {
         let mut splits = BTreeSet::new();
         self.bolt.scan_backwards(&self.keys, |revision, record| {
-            // By hash, because a fixed stride could fall in step with a client that writes to several prefixes in turn.
+            // Sample by hash, because a fixed stride could fall in step with a client that writes to several prefixes
+            // in turn.
             let draw = BuildHasherDefault::<DefaultHasher>::default().hash_one(revision) % BYTES_PER_SPLIT;
             if draw < (record.len() as u64).max(MIN_RECORD_WEIGHT) {
                 splits.extend(pb::KeyValue::decode(record).ok().map(|kv| kv.key));
@@ -77,7 +80,7 @@ impl SnapshotDb {
         Ok(splits.into_iter().collect())
     }
 
-    /// The minor version of the data: the cluster version, or the storage version (3.6+) if that is newer.
+    /// Returns the minor version of the data: the cluster version, or the storage version (3.6+) if that is newer.
     pub(crate) fn minor(&self) -> Result<Option<Minor>, BoltError> {
         let recorded = [self.value("cluster", "clusterVersion")?, self.value("meta", "storageVersion")?];
         Ok(recorded.into_iter().flatten().filter_map(|text| String::from_utf8(text).ok()?.parse().ok()).max())

@@ -1,4 +1,4 @@
-//! From an endpoint to an open byte stream: dialed, and with TLS on it where the endpoint has it.
+//! Opens a byte stream to an endpoint, with TLS if the endpoint uses it.
 
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
@@ -13,22 +13,22 @@ use super::error::EtcdError;
 use super::tls::{self, Protocol, TlsProblem, tls_cause};
 use crate::host::ByteStream;
 
-/// Why a connection broke, noted where it was seen first: what hyper makes of it on the way up is no longer it.
-/// Two faults show only after the stream is open: over SSH, that nothing listens; with TLS 1.3, that the server does
-/// not want the client's certificate.
+/// The cause of a broken connection, recorded where it first occurs because hyper obscures it on the way up. Two faults
+/// only appear after the stream is open: over SSH, that nothing is listening; and with TLS 1.3, that the server rejects
+/// the client's certificate.
 #[derive(Clone, Default)]
 pub(super) struct Fault(Arc<OnceLock<EtcdError>>);
 
-/// An open stream that notes what breaks it.
+/// An open stream that records the error that breaks it.
 pub(super) struct Watched {
     stream: Box<dyn ByteStream>,
     endpoint: Endpoint,
     fault: Fault,
-    /// At least one byte has come.
+    /// At least one byte has been received.
     heard: bool,
 }
 
-/// Dials and shakes hands. The caller bounds the time.
+/// Dials and performs the TLS handshake. The caller applies the timeout.
 pub(super) async fn open(endpoint: &Endpoint, protocol: Protocol) -> Result<(Watched, Fault), EtcdError> {
     let label = || endpoint.label.clone();
     let mut stream =
@@ -44,7 +44,7 @@ pub(super) async fn open(endpoint: &Endpoint, protocol: Protocol) -> Result<(Wat
     Ok((Watched { stream, endpoint: endpoint.clone(), fault: fault.clone(), heard: false }, fault))
 }
 
-/// An error of a connection that was open.
+/// Returns the error for an open connection that broke.
 pub(super) fn broken(
     endpoint: &Endpoint,
     fault: &Fault,
@@ -79,7 +79,7 @@ fn is_refusal(error: &(dyn std::error::Error + 'static)) -> bool {
         .any(|error| error.kind() == std::io::ErrorKind::ConnectionRefused)
 }
 
-/// The last cause in a chain says most: `connection error: … : Connection refused`.
+/// Returns the innermost cause of an error, which is the most informative: `connection error: … : Connection refused`.
 pub(super) fn innermost(error: &(dyn std::error::Error + 'static)) -> String {
     let mut last = error;
     while let Some(next) = last.source() {
@@ -92,15 +92,15 @@ impl Watched {
     fn note(&self, error: &std::io::Error) {
         let mut fault = explain(&self.endpoint, "", error);
         if let (EtcdError::Broken { endpoint, .. }, Some(access), false) = (&fault, &self.endpoint.tls, self.heard) {
-            // The alert that says so is lost when the server's reset overtakes it.
+            // The TLS alert is lost if the server's reset overtakes it.
             let TlsProblem { problem, fix } = tls::explain_silence(access, error);
             fault = EtcdError::Tls { endpoint: endpoint.clone(), problem, fix };
         }
-        // Only the first counts: the later ones follow from it.
+        // Keep only the first error, because later ones follow from it.
         let _ = self.fault.0.set(fault);
     }
 
-    /// What the other side said before it closed may still wait to be read, and says more than a broken pipe.
+    /// Records a failed write. The peer's last message may still be unread, and is more informative than a broken pipe.
     fn note_failed_write(&mut self, cx: &mut Context<'_>, error: &std::io::Error) {
         let mut scratch = [0; 1024];
         let mut into = ReadBuf::new(&mut scratch);
@@ -136,7 +136,7 @@ impl AsyncWrite for Watched {
     }
 }
 
-/// The background tasks of one connection: what hyper spawns for it.
+/// The background tasks that hyper spawns for one connection.
 #[derive(Clone, Default)]
 pub(super) struct Tasks(Arc<Mutex<JoinSet<()>>>);
 
@@ -164,13 +164,13 @@ where
     }
 }
 
-/// Owns the tasks of a connection: they, and the stream they hold, end with it. The tasks themselves hold handles to
-/// the set (hyper spawns from within), so dropping those would not be enough.
+/// Owns the tasks of a connection, and ends them and their stream on drop. Dropping the handles would not be enough,
+/// because the tasks hold handles to the set themselves (hyper spawns from within them).
 #[derive(Default)]
 pub(super) struct Lifetime(pub(super) Tasks);
 
 impl Lifetime {
-    /// Returns when the stream is closed.
+    /// Ends the tasks, and returns once the stream is closed.
     pub(super) async fn end(self) {
         let mut tasks = std::mem::take(&mut *self.0.lock());
         tasks.shutdown().await;

@@ -1,4 +1,4 @@
-//! What the tests of this room and of `backup` share: scripted servers, and real etcd members as plain processes.
+//! Test support for this module and `backup`: scripted servers, and real etcd members as plain processes.
 
 use std::path::{Path, PathBuf};
 use std::process::{Child, Stdio};
@@ -11,7 +11,7 @@ use tokio::net::{TcpListener, TcpStream};
 use super::{Client, Dialer, Endpoint, Health, TlsAccess};
 use crate::host::ByteStream;
 
-/// A way to a port of this machine.
+/// Returns a dialer for a local port.
 pub(crate) fn dialer(port: u16) -> Dialer {
     Arc::new(move || {
         Box::pin(async move {
@@ -33,7 +33,7 @@ pub(crate) fn client(port: u16, tls: Option<TlsAccess>, deadline: Duration) -> C
     })
 }
 
-/// A server that does with each connection what it is told to; lives as long as the test's runtime.
+/// Starts a server that passes each connection to `handle`. It lives as long as the test's runtime.
 pub(crate) async fn serve<F, Fut>(handle: F) -> u16
 where
     F: Fn(TcpStream) -> Fut + Send + 'static,
@@ -49,7 +49,7 @@ where
     port
 }
 
-/// Asks again and again until `check` gives a value; fails the test with the last complaint after `limit`.
+/// Polls until `check` returns a value. After `limit`, fails the test with the last error.
 pub(crate) async fn eventually<T, E: std::fmt::Display, Fut: Future<Output = Result<T, E>>>(
     what: &str,
     limit: Duration,
@@ -61,7 +61,7 @@ pub(crate) async fn eventually<T, E: std::fmt::Display, Fut: Future<Output = Res
         tick.tick().await;
         match check().await {
             Ok(value) => return value,
-            Err(error) if Instant::now() >= end => panic!("{what}: not within {limit:?}: {error}"),
+            Err(error) if Instant::now() >= end => panic!("{what}: timed out after {limit:?}: {error}"),
             Err(_) => {}
         }
     }
@@ -76,7 +76,7 @@ pub(crate) fn release(version: &str) -> PathBuf {
     found.unwrap_or_else(|| panic!("no etcd {version} below {}", root.display()))
 }
 
-/// A real one-member cluster. Killed when dropped.
+/// A real single-member cluster. It is killed on drop.
 pub(crate) struct RealMember {
     process: Child,
     pub place: Place,
@@ -101,13 +101,13 @@ impl Drop for RealMember {
     }
 }
 
-/// A port of this machine that nobody listens on. Below those that outgoing connections are given: one of these could
-/// take it between this look and the server's start.
+/// Returns a free local port. It is below the ephemeral range, because an outgoing connection could otherwise take it
+/// before the server starts.
 pub(crate) fn free_port() -> u16 {
     static NEXT: AtomicU16 = AtomicU16::new(0);
     const FIRST: u16 = 30_000;
     const PORTS: u16 = 2_700;
-    // Tests of several processes begin at different places.
+    // Different test processes start at different offsets.
     let begin = u16::try_from(std::process::id().wrapping_mul(97) % u32::from(PORTS)).unwrap();
     for _ in 0..PORTS {
         let step = NEXT.fetch_add(1, Ordering::Relaxed) % PORTS;
@@ -116,18 +116,18 @@ pub(crate) fn free_port() -> u16 {
             return port;
         }
     }
-    panic!("no free port from {FIRST} on");
+    panic!("no free port at or above {FIRST}");
 }
 
 impl RealMember {
-    /// Starts it and waits until it is healthy.
+    /// Starts the member and waits until it is healthy.
     pub(crate) async fn start(release: &Path, extra: &[&str]) -> Self {
         let member = Self::launch(release, "http", extra);
         member.await_healthy().await;
         member
     }
 
-    /// Starts it, its client port speaking `scheme`.
+    /// Starts the member with `scheme` on its client port.
     pub(crate) fn launch(release: &Path, scheme: &'static str, extra: &[&str]) -> Self {
         let scratch = tempfile::tempdir().unwrap();
         let data_dir = scratch.path().join("data");
@@ -155,22 +155,22 @@ impl RealMember {
         client.close().await;
     }
 
-    /// Starts it again where it was killed.
+    /// Restarts the member after it was killed.
     pub(crate) async fn start_again(&mut self) {
         self.process = self.place.spawn();
         self.await_healthy().await;
     }
 
-    /// Stops it as a person does, and starts another release in its place, on its data; nothing is waited for.
+    /// Stops the member with SIGTERM, and starts another release on its data without waiting for it.
     pub(crate) async fn replace(&mut self, release: &Path) {
         let told = std::process::Command::new("kill").arg(self.process.id().to_string()).status().unwrap();
         assert!(told.success());
-        assert!(self.ended(Duration::from_secs(30)).await.is_some(), "it does not stop");
+        assert!(self.ended(Duration::from_secs(30)).await.is_some(), "the member did not stop");
         self.place.release = release.to_owned();
         self.process = self.place.spawn();
     }
 
-    /// Its exit code and its log, where it ends within this time.
+    /// Returns the exit code and the log, if the member exits within this time.
     pub(crate) async fn ended(&mut self, within: Duration) -> Option<(Option<i32>, String)> {
         let end = Instant::now() + within;
         while Instant::now() < end {
@@ -183,7 +183,7 @@ impl RealMember {
         None
     }
 
-    /// Stops it with SIGKILL; the data directory stays until this is dropped.
+    /// Kills the member with SIGKILL. The data directory is kept until this is dropped.
     pub(crate) fn kill(&mut self) {
         let _ = self.process.kill();
         let _ = self.process.wait();

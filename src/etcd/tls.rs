@@ -1,5 +1,5 @@
-//! TLS to a member: from PEM texts to a rustls configuration, and from rustls' verdicts to sentences that say what is
-//! wrong with which certificate and what to do.
+//! TLS to a member: builds a rustls configuration from PEM texts, and turns rustls errors into messages that name the
+//! faulty certificate, with a hint.
 
 use std::sync::Arc;
 
@@ -14,7 +14,7 @@ use super::TlsAccess;
 use super::error::shown;
 use super::verify::Verifier;
 
-/// What is wrong, and what to do about it.
+/// A TLS problem and its hint.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct TlsProblem {
     pub problem: String,
@@ -25,7 +25,7 @@ fn problem(problem: impl Into<String>, fix: impl Into<String>) -> TlsProblem {
     TlsProblem { problem: problem.into(), fix: fix.into() }
 }
 
-/// What the connection will speak, told to the server during the handshake.
+/// The application protocol, which is negotiated during the handshake (ALPN).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Protocol {
     Http1,
@@ -46,7 +46,9 @@ pub(super) fn client_config(access: &TlsAccess, protocol: Protocol) -> Result<Cl
     let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
     let builder = ClientConfig::builder_with_provider(Arc::clone(&provider))
         .with_safe_default_protocol_versions()
-        .map_err(|error| problem(error.to_string(), "this build of quorate lacks TLS 1.2 and 1.3: report it"))?
+        .map_err(|error| {
+            problem(error.to_string(), "this build of quorate lacks TLS 1.2 and 1.3: report this as a bug")
+        })?
         .dangerous()
         .with_custom_certificate_verifier(Arc::new(verifier(access, Arc::clone(&provider))?));
     let mut config = match (&access.cert_pem, &access.key_pem) {
@@ -68,21 +70,21 @@ pub(super) fn client_config(access: &TlsAccess, protocol: Protocol) -> Result<Cl
 
 fn verifier(access: &TlsAccess, provider: Arc<CryptoProvider>) -> Result<Verifier, TlsProblem> {
     const FIX: &str = "set `ca` in the `client` block to the PEM file of the CA that signed the members' certificates";
-    // One that nobody else has signed is its own authority.
+    // A self-signed certificate is its own CA.
     let Some(pem) = access.ca_pem.as_ref().or(access.shown_pem.as_ref()) else {
-        return Err(problem("the member speaks TLS and no CA certificate is known to check it with", FIX));
+        return Err(problem("the member uses TLS, but there is no CA certificate to verify it with", FIX));
     };
     let (mut store, mut trusted) = (RootCertStore::empty(), Vec::new());
     for certificate in CertificateDer::pem_slice_iter(pem.as_bytes()) {
         let certificate =
-            certificate.map_err(|error| problem(format!("the CA file is not readable as PEM: {error}"), FIX))?;
+            certificate.map_err(|error| problem(format!("the CA file is not valid PEM: {error}"), FIX))?;
         store
             .add(certificate.clone())
-            .map_err(|error| problem(format!("a certificate in the CA file is bad: {error}"), FIX))?;
+            .map_err(|error| problem(format!("a certificate in the CA file is invalid: {error}"), FIX))?;
         trusted.push(certificate);
     }
     if store.is_empty() {
-        return Err(problem("the CA file holds no certificate", FIX));
+        return Err(problem("the CA file contains no certificate", FIX));
     }
     let shown = access.shown_pem.as_ref().and_then(|pem| CertificateDer::pem_slice_iter(pem.as_bytes()).next()?.ok());
     Verifier::new(store, trusted, shown, provider)
@@ -91,34 +93,37 @@ fn verifier(access: &TlsAccess, provider: Arc<CryptoProvider>) -> Result<Verifie
 
 fn client_identity(cert: &str, key: &str, provider: &CryptoProvider) -> Result<SingleCertAndKey, TlsProblem> {
     let chain = CertificateDer::pem_slice_iter(cert.as_bytes()).collect::<Result<Vec<_>, _>>().map_err(|error| {
-        problem(format!("the client certificate is not readable as PEM: {error}"), "check `cert` in the `client` block")
+        problem(format!("the client certificate is not valid PEM: {error}"), "check `cert` in the `client` block")
     })?;
     if chain.is_empty() {
-        return Err(problem("the client certificate file holds no certificate", "check `cert` in the `client` block"));
+        return Err(problem(
+            "the client certificate file contains no certificate",
+            "check `cert` in the `client` block",
+        ));
     }
-    // The error of a key is not shown: it must never quote what it read.
+    // Do not show the parse error, because it could quote the key.
     let key = PrivateKeyDer::from_pem_slice(key.as_bytes()).map_err(|_| {
         problem(
-            "the client key is not an unencrypted private key in PEM",
+            "the client key is not an unencrypted PEM private key",
             "check `key` in the `client` block; an encrypted key must be decrypted first",
         )
     })?;
     let unusable = |error: rustls::Error| {
         problem(
             format!("the client certificate cannot be used: {error}"),
-            "see that the certificate and the key belong together: `cert` and `key` of the `client` block, or without one the \
-             member's own cert-file and key-file",
+            "check that the certificate matches the key: `cert` and `key` in the `client` block or, without that \
+             block, the member's own cert-file and key-file",
         )
     };
     let identity = CertifiedKey::new(chain, provider.key_provider.load_private_key(key).map_err(unusable)?);
     match identity.keys_match() {
         Err(error @ rustls::Error::InconsistentKeys(InconsistentKeys::KeyMismatch)) => Err(unusable(error)),
-        // What else is said of it (it is of version 1, say) is for the member to judge.
+        // Leave any other problem, such as an X.509 version 1 certificate, for the member to judge.
         _ => Ok(identity.into()),
     }
 }
 
-/// The common name of a certificate: where authentication is on, etcd may take it for a user's.
+/// Returns a certificate's common name, which etcd may use as the user name if authentication is enabled.
 pub(super) fn common_name(pem: &str) -> Option<String> {
     let certificate = CertificateDer::pem_slice_iter(pem.as_bytes()).next()?.ok()?;
     let (_, certificate) = X509Certificate::from_der(&certificate).ok()?;
@@ -126,14 +131,14 @@ pub(super) fn common_name(pem: &str) -> Option<String> {
     Some(name.to_owned()).filter(|name| !name.is_empty())
 }
 
-/// Finds rustls' verdict inside an error of another library.
+/// Finds the rustls error inside an error of another library.
 pub(super) fn tls_cause<'a>(error: &'a (dyn std::error::Error + 'static)) -> Option<&'a rustls::Error> {
     let mut next = Some(error);
     while let Some(error) = next {
         if let Some(found) = error.downcast_ref::<rustls::Error>() {
             return Some(found);
         }
-        // `io::Error::source` skips the error it wraps, so it is asked for that one first.
+        // `io::Error::source` skips the error that it wraps, so check that one first.
         next = match error.downcast_ref::<std::io::Error>().and_then(std::io::Error::get_ref) {
             Some(inner) => Some(inner as &(dyn std::error::Error + 'static)),
             None => error.source(),
@@ -148,7 +153,7 @@ pub(super) fn explain(error: &rustls::Error, access: &TlsAccess) -> TlsProblem {
         rustls::Error::InvalidCertificate(wrong) => explain_certificate(wrong, &name),
         rustls::Error::AlertReceived(alert) => explain_alert(*alert, access.cert_pem.is_some()),
         rustls::Error::InvalidMessage(_) => problem(
-            "what answers does not speak TLS",
+            "the server does not speak TLS",
             "check whether the member's client URL is http:// rather than https://",
         ),
         rustls::Error::PeerIncompatible(why) => problem(
@@ -163,26 +168,27 @@ fn explain_certificate(wrong: &CertificateError, name: &str) -> TlsProblem {
     match wrong {
         CertificateError::NotValidForNameContext { presented, .. } if presented.is_empty() => problem(
             format!(
-                "the certificate names {name} nowhere but perhaps in its common name (CN): it has no subject alternative names"
+                "the certificate has no subject alternative names, so it names {name} at most in its common name (CN)"
             ),
-            "issue it again with the member's address as IP or DNS subject alternative name; etcd built with Go 1.15 or later refuses CN-only certificates too",
+            "reissue it with the member's address as an IP or DNS subject alternative name; etcd built with Go 1.15 \
+             or later also refuses CN-only certificates",
         ),
         CertificateError::NotValidForNameContext { presented, .. } => {
             let names = presented.iter().take(8).map(|name| shown(name.as_bytes())).collect::<Vec<_>>().join(", ");
             problem(
-                format!("the certificate is not for {name} but for {names}"),
-                "use a client URL with one of those names, or issue the certificate again with this one",
+                format!("the certificate is not valid for {name}, only for {names}"),
+                "use a client URL with one of those names, or reissue the certificate with this one",
             )
         }
         CertificateError::NotValidForName => problem(
-            format!("the certificate is not for {name}"),
-            "use a client URL that the certificate names, or issue it again",
+            format!("the certificate is not valid for {name}"),
+            "use a client URL that the certificate names, or reissue it",
         ),
         CertificateError::UnknownIssuer | CertificateError::BadSignature => problem(
-            "the member's certificate was not signed by the CA that it is held against: `ca` of the `client` block, or without one the member's \
-             own trusted-ca-file",
-            "name the CA that signed this certificate as `ca` in the `client` block; or, where the certificate is the wrong one, put the right \
-             one in the place of the member's cert-file",
+            "the member's certificate was not signed by the trusted CA: `ca` in the `client` block or, without that, \
+             the member's own trusted-ca-file",
+            "set `ca` in the `client` block to the CA that signed this certificate; or, if the certificate is wrong, \
+             replace the member's cert-file",
         ),
         CertificateError::Expired | CertificateError::ExpiredContext { .. } => problem(
             format!("the certificate has expired: {wrong}"),
@@ -193,39 +199,42 @@ fn explain_certificate(wrong: &CertificateError, name: &str) -> TlsProblem {
             "check the clock of this machine and when the certificate was issued",
         ),
         CertificateError::InvalidPurpose | CertificateError::InvalidPurposeContext { .. } => problem(
-            format!("the certificate is not for servers: {wrong}"),
-            "issue it again with the extended key usage \"server authentication\"",
+            format!("the certificate is not valid for servers: {wrong}"),
+            "reissue it with the extended key usage \"server authentication\"",
         ),
         CertificateError::UnsupportedSignatureAlgorithmContext { .. }
         | CertificateError::UnsupportedSignatureAlgorithmForPublicKeyContext { .. } => problem(
             "the certificate is signed with an algorithm that is no longer accepted, such as SHA-1",
-            "issue it again with SHA-256 or better",
+            "reissue it with SHA-256 or better",
         ),
         CertificateError::Other(other) if other.to_string().contains("CaUsedAsEndEntity") => problem(
-            "the member's certificate is that of a certificate authority (CA:TRUE), and another one signed it",
-            "issue the member a certificate for servers; or name its own certificate as `ca` in the `client` block: then it is trusted itself",
+            "the member's certificate is a CA certificate (CA:TRUE) that another CA signed",
+            "issue a server certificate for the member; or set `ca` in the `client` block to the member's own \
+             certificate, to trust it directly",
         ),
-        other => problem(format!("the certificate is refused: {other}"), "issue the member's certificate again"),
+        other => problem(format!("the certificate was rejected: {other}"), "reissue the member's certificate"),
     }
 }
 
-/// Without a `client` block the member's own is sent.
-const WANTED_OF_CLIENTS: &str = "name one with `ca`, `cert` and `key` in the `client` block that is valid now, signed by the member's `trusted-ca-file`, \
-     and allows \"client authentication\"; without that block the member's own is used. The member's log says more";
+/// The hint for a rejected client certificate. Without a `client` block, the member's own certificate is sent.
+const WANTED_OF_CLIENTS: &str = "set `ca`, `cert` and `key` in the `client` block, with a certificate that is currently valid, is signed by the \
+     member's `trusted-ca-file`, and allows \"client authentication\"; without that block the member's own is used. \
+     See the member's log for details";
 
-/// The connection was reset right after the handshake, without a word.
+/// Explains a connection that was reset right after the handshake, without an alert.
 pub(super) fn explain_silence(access: &TlsAccess, error: &std::io::Error) -> TlsProblem {
     if access.cert_pem.is_none() {
         return problem(
             format!(
-                "the member ended the connection right after the handshake ({error}); no client certificate was sent"
+                "the member closed the connection right after the handshake ({error}); no client certificate was sent"
             ),
             "the member probably runs with client-cert-auth: set `cert` and `key` in the `client` block",
         );
     }
     problem(
         format!(
-            "the member ended the connection right after the handshake ({error}): it has probably refused the client certificate"
+            "the member closed the connection right after the handshake ({error}): it probably refused the client \
+             certificate"
         ),
         WANTED_OF_CLIENTS,
     )
@@ -252,7 +261,7 @@ fn explain_alert(alert: AlertDescription, have_certificate: bool) -> TlsProblem 
             problem(format!("the member refused the client certificate ({alert:?})"), WANTED_OF_CLIENTS)
         }
         other => {
-            problem(format!("the member ended the handshake ({other:?})"), "look at the member's log for the reason")
+            problem(format!("the member aborted the handshake ({other:?})"), "check the member's log for the reason")
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Answers of etcd that are also stored in plans and journals.
+//! etcd responses that are also stored in plans and journals.
 
 use serde::{Deserialize, Serialize};
 
@@ -18,12 +18,12 @@ pub struct ListedMember {
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Alarm {
     pub member: MemberId,
-    /// `NOSPACE`, `CORRUPT`.
+    /// The kind of alarm: `NOSPACE` or `CORRUPT`.
     pub kind: String,
 }
 
 impl Alarm {
-    /// A database has reached its quota: the cluster takes no writes until this is disarmed.
+    /// The alarm for a database that has reached its quota. The cluster rejects writes until it is disarmed.
     pub const NO_SPACE: &str = "NOSPACE";
 }
 

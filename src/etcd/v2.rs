@@ -1,4 +1,4 @@
-//! The v2 API of one member, by HTTP.
+//! The v2 API of one member, over HTTP.
 
 use std::collections::BTreeSet;
 
@@ -15,16 +15,16 @@ use super::v2tree::{self, ChunkReader, TREE_LIMIT, V2Tree};
 use super::{Consistency, KeyDigest, MemberList, V2Content, V2Status};
 use crate::units::{Bytes, ClusterId, RaftIndex, RaftTerm};
 
-/// A key that nobody has: to ask for it costs etcd nothing, and its answer carries the same headers.
+/// A key that does not exist. Reading it costs etcd nothing, and the response has the usual headers.
 const NO_SUCH_KEY: &str = "/quorate-asks";
-/// etcd's error code for a key that is not there.
+/// etcd's error code for a missing key.
 const KEY_NOT_FOUND: u64 = 100;
-/// What is above the key is a key itself.
+/// etcd's error code for a key whose parent is not a directory.
 const NOT_A_DIRECTORY: u64 = 104;
-/// Chunks of a tree between the connection and the parser.
+/// The number of chunks that are buffered between the connection and the tree parser.
 const CHUNKS: usize = 16;
 
-/// Of the v2 API's own authentication.
+/// A kind of account in v2 authentication.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Accounts(&'static str);
 
@@ -41,7 +41,7 @@ impl Client {
         Ok(MemberList { cluster_id, member_id, members })
     }
 
-    /// Who answers, whom it follows, and how far its raft log is.
+    /// Returns the member's ID, its leader, and its raft index and term.
     pub async fn v2_status(&self) -> Result<V2Status, EtcdError> {
         let stats = self.v2_self().await?;
         let question = Question { method: Method::HEAD, path: "/v2/keys/", form: None, json: None };
@@ -59,7 +59,7 @@ impl Client {
         })
     }
 
-    /// Whether the v2 API is served at all; answered from this member's memory.
+    /// Whether the member serves the v2 API. The member responds from its own memory.
     pub async fn v2_is_served(&self) -> Result<bool, EtcdError> {
         match self.ask_v2(&Question { method: Method::HEAD, path: "/v2/keys/", form: None, json: None }).await {
             Ok(_) => Ok(true),
@@ -74,8 +74,8 @@ impl Client {
         self.read(&question, &answer.body, answers::self_stats)
     }
 
-    /// When it returns, this member has everything in its WAL that was acknowledged before the call, and knows that it
-    /// is committed. That takes two quorum reads: the commit of the first is written along with the second.
+    /// Ensures that this member's WAL contains every write acknowledged before the call, and records it as committed.
+    /// This takes two quorum reads, because the commit of the first is written together with the second.
     pub async fn v2_barrier(&self) -> Result<(), EtcdError> {
         for _ in 0..2 {
             self.v2_ask_quorum().await?;
@@ -83,13 +83,13 @@ impl Client {
         Ok(())
     }
 
-    /// A read through quorum that is after no key: when it returns, a majority has confirmed this member's log. It puts an
-    /// entry into that log.
+    /// Makes a quorum read of a nonexistent key. When it returns, a majority has confirmed this member's log. It
+    /// appends a raft entry.
     pub async fn v2_ask_quorum(&self) -> Result<(), EtcdError> {
         self.v2_quorum_read(NO_SUCH_KEY).await
     }
 
-    /// Reads one key by quorum; that there is none is an answer as well. `path` starts with `/` and is used as it is.
+    /// Makes a quorum read of one key. A missing key also counts as success. `path` starts with `/` and is not escaped.
     pub async fn v2_quorum_read(&self, path: &str) -> Result<(), EtcdError> {
         let path = format!("/v2/keys{path}?quorum=true");
         let question = Question::get(&path);
@@ -97,7 +97,7 @@ impl Client {
         if is_there_or_not(&answer) { Ok(()) } else { Err(self.v2_refusal(&question, &answer)) }
     }
 
-    /// Removes one key, if it is there. `path` as with [`Self::v2_put`].
+    /// Removes one key, if it exists. `path` is as in [`Self::v2_put`].
     pub async fn v2_delete(&self, path: &str) -> Result<(), EtcdError> {
         let path = format!("/v2/keys{path}");
         let question = Question { method: Method::DELETE, path: &path, form: None, json: None };
@@ -105,7 +105,7 @@ impl Client {
         if is_there_or_not(&answer) { Ok(()) } else { Err(self.v2_refusal(&question, &answer)) }
     }
 
-    /// Removes everything that can be listed, and says how many keys that was. What is written meanwhile may stay.
+    /// Removes everything that can be listed, and returns the number of keys. Concurrent writes may remain.
     pub async fn v2_delete_all(&self) -> Result<u64, EtcdError> {
         let tree = self.v2_tree(Consistency::Linearizable).await?;
         let top = |path: &str| path.trim_start_matches('/').split('/').next().unwrap_or_default().to_owned();
@@ -116,18 +116,19 @@ impl Client {
         Ok(tree.keys())
     }
 
-    /// Every key and directory that can be listed. Takes an entry in the raft log when linearizable.
+    /// Returns every key and directory that can be listed. A linearizable read appends a raft entry.
     pub async fn v2_tree(&self, consistency: Consistency) -> Result<V2Tree, EtcdError> {
         self.v2_tree_below("/", consistency).await.map(|(tree, _)| tree)
     }
 
-    /// Keys below hidden paths (a name of theirs begins with `_`), which no listing of others shows. One that is gone holds none.
+    /// Counts the keys under hidden paths (with a name that starts with `_`), which other listings do not show. A path
+    /// that no longer exists counts as empty.
     pub async fn v2_count_hidden(&self, paths: &[String]) -> Result<u64, EtcdError> {
         let mut keys = 0;
         for path in paths {
             keys += match self.v2_tree_below(&path_encoded(path), Consistency::Serializable).await {
                 Ok((tree, _)) => tree.keys(),
-                // The log names what was deleted as well, and a key may have taken the place of its directory.
+                // The WAL also names deleted paths, and a key may have replaced a parent directory.
                 Err(EtcdError::V2NotServed { .. } | EtcdError::HttpStatus { status: 400, .. }) => 0,
                 Err(error) => return Err(error),
             };
@@ -135,7 +136,7 @@ impl Client {
         Ok(keys)
     }
 
-    /// Removes them, and says how many keys that was.
+    /// Removes the keys under hidden paths, and returns their number.
     pub async fn v2_delete_hidden(&self, paths: &[String]) -> Result<u64, EtcdError> {
         let keys = self.v2_count_hidden(paths).await?;
         for path in paths {
@@ -144,7 +145,7 @@ impl Client {
         Ok(keys)
     }
 
-    /// With the size of the answer.
+    /// Returns the tree under a path, and the size of the response.
     async fn v2_tree_below(&self, path: &str, consistency: Consistency) -> Result<(V2Tree, Bytes), EtcdError> {
         let quorum = match consistency {
             Consistency::Linearizable => "&quorum=true",
@@ -164,7 +165,8 @@ impl Client {
         let parser = tokio::task::spawn_blocking(move || v2tree::parse(ChunkReader::new(receiver)));
         let pumped = self.pump(&question, streamed, &sender).await;
         if pumped.is_err() {
-            // Told to the parser as a broken read; the reason is ours. Where it has stopped reading, it knows already.
+            // Signal a broken read to the parser, and report the real error here. The send fails harmlessly if the
+            // parser has already stopped.
             let _ = sender.send(Err(())).await;
         }
         drop(sender);
@@ -197,22 +199,22 @@ impl Client {
                 return Err(EtcdError::TooLarge { endpoint, request, most: TREE_LIMIT });
             }
             if parser.send(Ok(data)).await.is_err() {
-                // The parser has seen enough; it says why.
+                // The parser has stopped, and will report why.
                 break;
             }
         }
         Ok(Bytes(total))
     }
 
-    /// Over path and value of every key that can be listed.
+    /// Returns the digest of the path and value of every key that can be listed.
     pub async fn v2_digest(&self) -> Result<KeyDigest, EtcdError> {
         Ok(self.v2_tree(Consistency::Linearizable).await?.digest())
     }
 
-    /// How many keys can be listed, as this member knows it, and what else there is that a version without this API takes for
-    /// content of it: users, roles, and directories that hold nothing. Of users and roles only a member tells that lets us ask.
+    /// Returns this member's count of listable keys, and the other content that a version without the v2 API rejects:
+    /// users, roles and empty directories. Users and roles are only included if the member allows listing them.
     pub async fn v2_content(&self) -> Result<V2Content, EtcdError> {
-        /// Names that are told; of more only these.
+        /// The maximum number of names that are returned.
         const MOST_OTHERS: usize = 20;
         let (tree, users, roles) = tokio::join!(
             self.v2_tree_below("/", Consistency::Serializable),
@@ -228,25 +230,25 @@ impl Client {
         Ok(V2Content { keys: tree.keys(), size, others })
     }
 
-    /// Names of the users or roles of the v2 API, without the role that is there by itself.
+    /// Returns the names of the v2 users or roles, without the built-in root role.
     async fn v2_accounts(&self, kind: Accounts) -> Result<Vec<String>, EtcdError> {
         let path = format!("/v2/auth/{}s", kind.0);
         let question = Question::get(&path);
         let answer = self.ask_v2(&question).await?;
         let told: serde_json::Value = self
             .read(&question, &answer.body, |body| serde_json::from_slice(body).map_err(|_| "users or roles as JSON"))?;
-        // A name, or from 2.3 on an object that has it.
+        // Each entry is a name or, since 2.3, an object that contains the name.
         let each = told[format!("{}s", kind.0)].as_array().into_iter().flatten();
         let names = each.filter_map(|one| one.as_str().or_else(|| one[kind.0].as_str()));
         Ok(names.filter(|name| kind != ROLES || *name != "root").map(str::to_owned).collect())
     }
 
-    /// Turns the authentication of the v2 API off, and removes its users and roles.
+    /// Disables v2 authentication, and removes its users and roles.
     pub async fn v2_delete_accounts(&self) -> Result<(), EtcdError> {
         let delete = async |path: &str| {
             let question = Question { method: Method::DELETE, path, form: None, json: None };
             let answer = self.ask(&question).await?;
-            // It is off, or another one was faster.
+            // Authentication is already disabled, or another client was faster.
             let is_gone = [StatusCode::NOT_FOUND, StatusCode::CONFLICT].contains(&answer.status);
             if answer.status.is_success() || is_gone { Ok(()) } else { Err(self.v2_refusal(&question, &answer)) }
         };
@@ -263,12 +265,12 @@ impl Client {
         Ok(())
     }
 
-    /// How many keys (not directories) can be listed, as this member knows it.
+    /// Returns this member's count of listable keys, excluding directories.
     pub async fn v2_count(&self) -> Result<u64, EtcdError> {
         Ok(self.v2_tree(Consistency::Serializable).await?.keys())
     }
 
-    /// Sets one key. `path` starts with `/` and is used as it is.
+    /// Sets one key. `path` starts with `/` and is not escaped.
     pub async fn v2_put(&self, path: &str, value: &str) -> Result<(), EtcdError> {
         let path = format!("/v2/keys{path}");
         let form = Some(format!("value={}", form_encoded(value)));
@@ -288,7 +290,7 @@ impl Client {
     pub(super) fn v2_refusal(&self, question: &Question<'_>, answer: &Answer) -> EtcdError {
         let (endpoint, request) = (self.inner.endpoint.label.clone(), question.label());
         match error_code(&answer.body) {
-            // Its code is 110: what has to be said is said of the status.
+            // The error code is 110, but the status already identifies the denial.
             _ if answer.status == StatusCode::UNAUTHORIZED => {
                 unexpected_status(self.http_endpoint(), question, answer.status, &answer.body)
             }
@@ -303,11 +305,11 @@ impl Client {
 
     fn cluster_id(&self, question: &Question<'_>, answer: &Answer) -> Result<ClusterId, EtcdError> {
         cluster_id(&answer.headers)
-            .ok_or_else(|| self.malformed(question, b"", "the header X-Etcd-Cluster-Id with a number in hexadecimal"))
+            .ok_or_else(|| self.malformed(question, b"", "the header X-Etcd-Cluster-Id with a hexadecimal number"))
     }
 }
 
-/// etcd has looked for the key.
+/// Whether etcd looked the key up, regardless of whether it exists.
 fn is_there_or_not(answer: &Answer) -> bool {
     match answer.status {
         StatusCode::OK => true,

@@ -1,4 +1,4 @@
-//! Changes of the member list by the v2 API: how a restored member gets its peers, and how one leaves and joins again.
+//! Membership changes through the v2 API. They give a restored member its peers, and let a member leave and rejoin.
 
 use http::{Method, StatusCode};
 
@@ -8,21 +8,21 @@ use super::http::Question;
 use crate::units::MemberId;
 
 impl Client {
-    /// Adds a member that has not started yet. Refused by a member that sees no leader.
+    /// Adds a member that has not started yet. A member without a leader refuses this.
     pub async fn v2_add_member(&self, peer_urls: &[String]) -> Result<(), EtcdError> {
         let question =
             Question { method: Method::POST, path: "/v2/members", form: None, json: Some(peers_json(peer_urls)) };
         self.expect(&question, StatusCode::CREATED).await
     }
 
-    /// Gives a member other peer URLs.
+    /// Changes a member's peer URLs.
     pub async fn v2_update_member(&self, member: MemberId, peer_urls: &[String]) -> Result<(), EtcdError> {
         let path = format!("/v2/members/{member}");
         let question = Question { method: Method::PUT, path: &path, form: None, json: Some(peers_json(peer_urls)) };
         self.expect(&question, StatusCode::NO_CONTENT).await
     }
 
-    /// Takes a member off the list, for good: its id never comes back. Fine where that was done before.
+    /// Removes a member permanently: its ID is never reused. Succeeds if the member was already removed.
     pub async fn v2_remove_member(&self, member: MemberId) -> Result<(), EtcdError> {
         let path = format!("/v2/members/{member}");
         let question = Question { method: Method::DELETE, path: &path, form: None, json: None };

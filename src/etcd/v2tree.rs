@@ -1,5 +1,5 @@
-//! The whole v2 key space, read as it streams in. Values are kept as digests, so that a tree takes a fraction of the
-//! memory of its JSON. Hidden keys (a name that starts with `_`) are never listed by etcd, so they are not in it.
+//! The whole v2 key space, parsed as it streams in. Values are stored as digests, so a tree takes a fraction of the
+//! memory of its JSON. etcd never lists hidden keys (with a name that starts with `_`), so they are not included.
 
 use std::collections::HashSet;
 use std::io::Read;
@@ -13,7 +13,7 @@ use tokio::sync::mpsc;
 use super::KeyDigest;
 use crate::units::{Bytes, Sha256};
 
-/// Most bytes of JSON that are read of one tree.
+/// The maximum size of a tree's JSON.
 pub(super) const TREE_LIMIT: Bytes = Bytes::mebi(1024);
 
 /// One node of the v2 tree.
@@ -21,16 +21,16 @@ pub(super) const TREE_LIMIT: Bytes = Bytes::mebi(1024);
 pub struct V2Key {
     pub path: Box<str>,
     pub node: V2Node,
-    /// The store's index when it was last changed. Moves by some after a restore, its order does not.
+    /// The store's index at the last modification. A restore may shift the indexes, but preserves their order.
     pub modified: u64,
-    /// It has a time to live, so it may be gone by itself.
+    /// The node has a TTL, so it may expire.
     pub expires: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum V2Node {
     Directory,
-    /// Half the SHA-256 of the value.
+    /// The first half of the value's SHA-256.
     Value([u8; 16]),
 }
 
@@ -54,7 +54,7 @@ impl V2Tree {
         self.nodes.len() as u64 - self.keys()
     }
 
-    /// Directories that hold nothing.
+    /// Returns the paths of the empty directories.
     pub fn empty_directories(&self) -> impl Iterator<Item = &str> {
         let above = |node: &'_ V2Key| node.path.rsplit_once('/').map(|(above, _)| above.to_owned());
         let full: HashSet<String> = self.nodes.iter().filter_map(above).collect();
@@ -62,7 +62,7 @@ impl V2Tree {
         self.nodes.iter().filter(empty).map(|node| &*node.path)
     }
 
-    /// Over path and value of every node. Indexes stay out: they are not the same after a restore.
+    /// Returns the digest of every node's path and value. Indexes are excluded, because a restore changes them.
     #[must_use]
     pub fn digest(&self) -> KeyDigest {
         let mut hash = sha2::Sha256::new();
@@ -81,7 +81,7 @@ impl V2Tree {
     }
 }
 
-/// Reads what comes through a bounded channel, so that a blocking parser can follow an async body.
+/// Reads from a bounded channel, so that a blocking parser can consume an async body.
 pub(super) struct ChunkReader {
     chunks: mpsc::Receiver<Result<Chunk, ()>>,
     current: Chunk,
@@ -108,7 +108,7 @@ impl Read for ChunkReader {
     }
 }
 
-/// Parses the answer to a recursive `GET /v2/keys/`. The error is a sentence about what is wrong with it.
+/// Parses the response to a recursive `GET /v2/keys/`. The error describes what is wrong with it.
 pub(super) fn parse(body: impl Read) -> Result<Vec<V2Key>, String> {
     let mut nodes = Vec::new();
     let mut json = serde_json::Deserializer::from_reader(std::io::BufReader::new(body));
@@ -136,7 +136,7 @@ impl<'de> Visitor<'de> for Top<'_> {
     type Value = ();
 
     fn expecting(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("an answer of the v2 API with a \"node\"")
+        f.write_str("a v2 API response with a \"node\"")
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<(), A::Error> {
@@ -209,7 +209,7 @@ impl<'de> Visitor<'de> for Node<'_> {
                 }
             }
         }
-        // The root is told without a key, or as "/".
+        // The root has no key, or the key "/".
         let Some(path) = path.filter(|path| path != "/") else { return Ok(()) };
         let node = match (directory, value) {
             (true, None) => V2Node::Directory,

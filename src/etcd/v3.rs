@@ -1,4 +1,4 @@
-//! The v3 API of one member, by gRPC.
+//! The v3 API of one member, over gRPC.
 
 use std::time::Duration;
 
@@ -12,18 +12,19 @@ use super::{Consistency, KeyValue, MemberList, StatusAnswer};
 use crate::etcd::{Alarm, HashKv, ListedMember};
 use crate::units::{Bytes, ClusterId, MemberId, Minor, RaftIndex, RaftTerm, Revision};
 
-/// The first key there can be: with itself as the end of the range, every key.
+/// The smallest possible key. With the same value as the range end, it selects every key.
 pub(super) const FIRST_KEY: &[u8] = b"\0";
-/// As a range end: no end.
+/// The range end for an open range.
 pub(super) const NO_END: &[u8] = b"\0";
-/// A member reads all of its database for a hash: 8 GB at 64 MB a second.
+/// The extra time for a hash, for which a member reads its whole database: 8 GB at 64 MB per second.
 const HASH_TIME: Duration = Duration::from_secs(8 * 1024 / 64);
-/// A new leader drops reads until it has committed an entry of its term (raft, `stepLeader`, `MsgReadIndex`), and the member that
-/// asked asks again only after its own timeout: 5 s and two election timeouts (`ReqTimeout`). Seen on 3.1.20.
+/// A new leader drops reads until it has committed an entry of its term (raft, `stepLeader`, `MsgReadIndex`). The
+/// requesting member retries only after its own timeout of 5 s plus two election timeouts (`ReqTimeout`). Observed on
+/// 3.1.20.
 const DROPPED_READ_TIME: Duration = Duration::from_secs(15);
-/// Most member lists and alarms that are read of one answer.
+/// The maximum number of members or alarms in one response.
 const MOST_LISTED: usize = 1000;
-/// Most complaints of a member that are kept of one status.
+/// The maximum number of errors that are kept from one status response.
 const MOST_ERRORS: usize = 32;
 
 impl Client {
@@ -51,15 +52,14 @@ impl Client {
         })
     }
 
-    /// A target that cannot be read must not look like none.
+    /// Parses the downgrade target. An unparsable target is an error, so that it is not mistaken for none.
     fn downgrade_told(&self, told: Option<pb::DowngradeInfo>) -> Result<Option<Minor>, EtcdError> {
         let Some(told) = told.filter(|told| told.enabled) else { return Ok(None) };
-        let unread =
-            |_| self.unexpected("Status", "the version that a downgrade leads to", bounded(&told.target_version));
+        let unread = |_| self.unexpected("Status", "the target version of a downgrade", bounded(&told.target_version));
         told.target_version.parse().map(Some).map_err(unread)
     }
 
-    /// The member list as this member knows it, also without a quorum.
+    /// Returns this member's own view of the member list. This works without a quorum.
     pub async fn member_list(&self) -> Result<MemberList, EtcdError> {
         const CALL: &str = "MemberList";
         let told = self
@@ -77,7 +77,7 @@ impl Client {
         Ok(MemberList { cluster_id: ClusterId(header.cluster_id), member_id: MemberId(header.member_id), members })
     }
 
-    /// The alarms that are raised. Goes through raft as an entry that changes nothing.
+    /// Returns the active alarms. This appends a raft entry that changes nothing.
     pub async fn alarms(&self) -> Result<Vec<Alarm>, EtcdError> {
         const CALL: &str = "Alarm";
         let request =
@@ -91,18 +91,18 @@ impl Client {
         Ok(alarms)
     }
 
-    /// Puts one entry into the raft log that changes nothing.
+    /// Appends one raft entry that changes nothing.
     pub async fn raft_noop(&self) -> Result<(), EtcdError> {
         self.alarms().await.map(drop)
     }
 
-    /// So long an answer to [`Self::hash_kv`] is waited for.
+    /// Returns the timeout of [`Self::hash_kv`].
     #[must_use]
     pub fn hash_deadline(&self) -> Duration {
         self.inner.endpoint.deadline + HASH_TIME
     }
 
-    /// The hash over all keys and their history up to `revision` (3.3+).
+    /// Returns the hash of all keys and their history up to `revision` (3.3+).
     pub async fn hash_kv(&self, revision: Revision) -> Result<HashKv, EtcdError> {
         const CALL: &str = "HashKV";
         let request = pb::HashKvRequest { revision: self.signed(CALL, revision)? };
@@ -111,19 +111,19 @@ impl Client {
             pb::maintenance_client::MaintenanceClient::with_origin(channel, origin()).hash_kv(request).await
         };
         let (told, _) = self.begin(CALL, request, deadline, call).await.map_err(|error| error.about(revision))?;
-        // 0 asks for the newest; the answer of 3.6 says which it was, the header of older ones holds it.
+        // Revision 0 means the newest. 3.6 reports which revision that was, and older versions have it in the header.
         let newest = self.header(CALL, told.header)?.revision;
         let hashed = match (revision.0, told.hash_revision) {
             (0, 0) => self.revision(CALL, newest)?,
             (0, told) => self.revision(CALL, told)?,
             _ => revision,
         };
-        // -1 where the key space was never compacted.
+        // etcd reports -1 if the key space was never compacted.
         let compact_revision = Revision(u64::try_from(told.compact_revision).unwrap_or(0));
         Ok(HashKv { revision: hashed, hash: told.hash, compact_revision })
     }
 
-    /// How many keys there are now.
+    /// Returns the current number of keys.
     pub async fn count_keys(&self, consistency: Consistency) -> Result<u64, EtcdError> {
         let request = pb::RangeRequest {
             key: FIRST_KEY.to_vec(),
@@ -136,13 +136,12 @@ impl Client {
         self.unsigned("Range (count)", told.count)
     }
 
-    /// A barrier: when it returns, this member has applied everything that was acknowledged before the call. Returns
-    /// the revision.
+    /// Waits until this member has applied every write acknowledged before the call, and returns the revision.
     pub async fn linearizable_read(&self) -> Result<Revision, EtcdError> {
         self.read_through_quorum(self.inner.endpoint.deadline + DROPPED_READ_TIME).await
     }
 
-    /// Whether a majority of the members confirms a read right now.
+    /// Checks that a majority of the members confirms a read right now.
     pub async fn has_quorum(&self) -> Result<(), EtcdError> {
         self.read_through_quorum(self.inner.endpoint.deadline).await.map(drop)
     }
@@ -155,7 +154,7 @@ impl Client {
         self.revision(CALL, header.revision)
     }
 
-    /// Asks the leader, which must be this member, to hand over (3.3+).
+    /// Transfers leadership from this member, which must be the leader (3.3+).
     pub async fn move_leader(&self, to: MemberId) -> Result<(), EtcdError> {
         let request = pb::MoveLeaderRequest { target_id: to.0 };
         let told =
@@ -163,17 +162,17 @@ impl Client {
         told.await.map(drop)
     }
 
-    /// Whether the cluster could be told to go down to this minor now. Changes nothing.
+    /// Checks that a downgrade to this minor version could be enabled now. It changes nothing.
     pub async fn downgrade_validate(&self, target: Minor) -> Result<(), EtcdError> {
         self.downgrade("Downgrade (validate)", pb::downgrade_request::DowngradeAction::Validate, Some(target)).await
     }
 
-    /// Tells the cluster to go down to this minor.
+    /// Enables a downgrade to this minor version.
     pub async fn downgrade_enable(&self, target: Minor) -> Result<(), EtcdError> {
         self.downgrade("Downgrade (enable)", pb::downgrade_request::DowngradeAction::Enable, Some(target)).await
     }
 
-    /// Ends that. etcd answers success also where it failed: what the members' status says afterwards counts.
+    /// Cancels a downgrade. etcd reports success even if this fails, so check the members' status afterwards.
     pub async fn downgrade_cancel(&self) -> Result<(), EtcdError> {
         self.downgrade("Downgrade (cancel)", pb::downgrade_request::DowngradeAction::Cancel, None).await
     }
@@ -189,7 +188,7 @@ impl Client {
         self.maintenance(name, request, |mut api, request| async move { api.downgrade(request).await }).await.map(drop)
     }
 
-    /// Sets one key; returns the revision that it made.
+    /// Sets one key, and returns the new revision.
     pub async fn put(&self, key: &[u8], value: &[u8]) -> Result<Revision, EtcdError> {
         let request = pb::PutRequest { key: key.to_vec(), value: value.to_vec(), lease: 0 };
         let told = self
@@ -201,7 +200,7 @@ impl Client {
         self.revision("Put", header.revision)
     }
 
-    /// Reads one key, linearizable.
+    /// Reads one key with a linearizable read.
     pub async fn get(&self, key: &[u8]) -> Result<Option<KeyValue>, EtcdError> {
         let request = pb::RangeRequest { key: key.to_vec(), ..pb::RangeRequest::default() };
         let told = self.range("Range", request, self.inner.endpoint.deadline).await?;
@@ -214,7 +213,7 @@ impl Client {
             .transpose()
     }
 
-    /// Removes one key; returns the revision after it.
+    /// Removes one key, and returns the resulting revision.
     pub async fn delete(&self, key: &[u8]) -> Result<Revision, EtcdError> {
         let request = pb::DeleteRangeRequest { key: key.to_vec(), range_end: Vec::new() };
         let told = self
@@ -226,7 +225,7 @@ impl Client {
         self.revision("DeleteRange", header.revision)
     }
 
-    /// Drops the history up to `revision`.
+    /// Compacts the history up to `revision`.
     pub async fn compact(&self, revision: Revision) -> Result<(), EtcdError> {
         let request = pb::CompactionRequest { revision: self.signed("Compact", revision)?, physical: true };
         self.call("Compact", request, |channel, request| async move {
@@ -279,7 +278,7 @@ impl Client {
         request: &str,
         header: Option<pb::ResponseHeader>,
     ) -> Result<pb::ResponseHeader, EtcdError> {
-        header.ok_or_else(|| self.unexpected(request, "an answer with a header", "one without".to_owned()))
+        header.ok_or_else(|| self.unexpected(request, "a response with a header", "one without".to_owned()))
     }
 
     pub(super) fn revision(&self, request: &str, number: i64) -> Result<Revision, EtcdError> {
@@ -300,7 +299,7 @@ impl Client {
     }
 }
 
-/// tonic wants a scheme and an authority; etcd looks at neither.
+/// tonic requires a scheme and an authority. etcd ignores both.
 pub(super) fn origin() -> Uri {
     Uri::from_static("http://etcd")
 }
@@ -320,13 +319,13 @@ fn alarm(raised: pb::AlarmMember) -> Option<Alarm> {
         Ok(pb::AlarmType::None) => return None,
         Ok(pb::AlarmType::Nospace) => Alarm::NO_SPACE.to_owned(),
         Ok(pb::AlarmType::Corrupt) => "CORRUPT".to_owned(),
-        // Newer than this program: still an alarm.
+        // An alarm type that is newer than this program still counts.
         Err(_) => format!("alarm {}", raised.alarm),
     };
     Some(Alarm { member: MemberId(raised.member_id), kind })
 }
 
-/// A text of an answer as it is kept: short, and without control characters.
+/// Truncates a string from a response, and escapes its control characters.
 fn bounded(text: &str) -> String {
     let shown = shown(text.as_bytes());
     if text.is_empty() { String::new() } else { shown.trim_matches('"').to_owned() }

@@ -1,6 +1,7 @@
-//! Whether a member's certificate is good: as rustls says, and some cases more, which etcd and its clients of old take. One that is
-//! trusted itself, by its own bytes, may be that of a CA (`openssl req -x509` makes such ones). One that was read on the member's own
-//! host may be of version 1, or have its name as common name alone: who shows it, and has its key, is that member.
+//! Verifies a member's certificate as rustls does, and accepts some more cases that etcd and its older clients accept.
+//! A certificate that is itself in the trusted set may be a CA certificate (`openssl req -x509` creates those). A
+//! certificate that was read from the member's own host may be X.509 version 1, or have only a common name, because a
+//! server that presents it and has its key is that member.
 
 use std::sync::Arc;
 
@@ -16,13 +17,13 @@ use x509_parser::prelude::{FromDer as _, X509Certificate};
 pub(super) struct Verifier {
     usual: Arc<WebPkiServerVerifier>,
     trusted: Vec<CertificateDer<'static>>,
-    /// Read on the member's host.
+    /// The certificate that was read from the member's host.
     shown: Option<CertificateDer<'static>>,
     algorithms: WebPkiSupportedAlgorithms,
 }
 
 impl Verifier {
-    /// `trusted`: what `roots` was made of.
+    /// `trusted` are the certificates that `roots` was built from.
     pub(super) fn new(
         roots: RootCertStore,
         trusted: Vec<CertificateDer<'static>>,
@@ -34,7 +35,7 @@ impl Verifier {
         Ok(Self { usual, trusted, shown, algorithms })
     }
 
-    /// The key of a certificate that rustls does not read, where it is the one of the member's host.
+    /// Returns the key of a certificate that rustls cannot parse, if it is the one from the member's host.
     fn key_of(&self, certificate: &CertificateDer<'_>, verdict: &Error) -> Option<SubjectPublicKeyInfoDer<'static>> {
         let is_unread = matches!(verdict, Error::InvalidCertificate(CertificateError::Other(_)));
         if !is_unread || self.shown.as_ref() != Some(certificate) {
@@ -55,7 +56,7 @@ impl ServerCertVerifier for Verifier {
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
         let verdict = self.usual.verify_server_cert(end_entity, intermediates, server_name, ocsp_response, now);
-        // That it is a CA's, or of version 1, has no word of its own.
+        // rustls has no dedicated error for a CA certificate or a version 1 certificate.
         let is_other = matches!(verdict, Err(Error::InvalidCertificate(CertificateError::Other(_))));
         let is_shown = self.shown.as_ref() == Some(end_entity);
         let names_nobody = matches!(&verdict, Err(Error::InvalidCertificate(CertificateError::NotValidForNameContext { presented, .. })) if presented.is_empty());

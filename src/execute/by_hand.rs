@@ -1,67 +1,71 @@
-//! What a person can do by hand where a member could not be brought back and no kept binary is the way: for the end of a run.
+//! Manual recovery steps, shown at the end of a run, for a member that could not be recovered and cannot be rolled back
+//! to a saved binary.
 
 use std::cmp::Ordering;
 
 use crate::plan::model::{MemberAction, Replacement};
 use crate::units::Version;
 
-/// Of one that was brought up on the binary that was there: what it ran before is not known.
+/// Returns the steps for a member that was started on the binary already on disk, so its previous binary is unknown.
 pub fn without_old(action: &MemberAction, from: Option<&Version>) -> Vec<String> {
     let mut todo = vec![
         format!(
-            "`quorate apply`, once its host can be reached and what its log says is mended: it brings {} up",
+            "make sure that the host is reachable and fix what the member's log reports, then run `quorate apply` to \
+             start {}",
             action.member
         ),
-        format!("where that fails: look at {}: is its process there, what does its log say", action.member),
+        format!("if that fails, check whether the process of {} is running, and read its log", action.member),
     ];
     if let Some(from) = from.map(Version::minor) {
         let when = match from.cmp(&action.to.minor()) {
-            Ordering::Less => Some(format!(", and while the cluster version is still {from}")),
-            // Its storage has not come down.
+            Ordering::Less => Some(format!(", and the cluster version is still {from}")),
+            // Its storage version has not been downgraded.
             Ordering::Greater => Some(String::new()),
             Ordering::Equal => None,
         };
         todo.extend(when.map(|when| {
             format!(
-                "where its log says that {} cannot read what is there{when}: put a binary of {from} at {}, start the \
-                 member, see it healthy",
+                "if its log says that {} cannot read the data{when}, install a {from} binary at {}, start the \
+                 member, and check that it is healthy",
                 action.to, action.binary.path
             )
         }));
     }
-    todo.push("then `quorate plan` shows what is left".to_owned());
+    todo.push("then run `quorate plan` to see the remaining steps".to_owned());
     todo
 }
 
-/// Where the member can only go back without its data. It may be anywhere on that way.
+/// Returns the steps for a member that can be rolled back only by re-adding it without its data. It may be at any stage
+/// of that procedure.
 pub fn by_readding(action: &MemberAction, readd: &Replacement) -> Vec<String> {
     let Some((name, place, before)) = readd.readded() else { return Vec::new() };
     let binary = place.binary.as_ref().map_or(&action.binary, |binary| binary);
     vec![
-        format!("look at {name}: is its process there, what does its log say"),
+        format!("check whether the process of {name} is running, and read its log"),
         format!(
-            "`quorate apply` or `quorate rollback` looks at what is there, and goes on from there: it starts {name} as it is, or \
-             finishes what was begun; where that fails, by hand:"
+            "run `quorate apply` or `quorate rollback` to continue from the current state: it starts {name} as it \
+             is, or finishes the interrupted step; if that fails, recover manually:"
         ),
         format!(
-            "where no other member runs {} any more: mend what keeps {name} from coming up on {} (its log; another build of that \
-             release at {}); it has no way back of its own",
+            "if no other member still runs {}, fix what keeps {name} from starting on {} (read its log, or try \
+             another build of that release at {}); it cannot be rolled back on its own",
             readd.to.minor(),
             readd.from,
             binary.path
         ),
         format!(
-            "while another member runs {}, and all others are well: remove {name} from the list of members (its id was {}), wait \
-             until it is gone from the list of each, add it with {}",
+            "if another member still runs {} and all others are healthy, remove {name} from the member list (its ID \
+             was {}), wait until no member lists it, and add it again with {}",
             readd.to.minor(),
             before.id,
             before.peer_urls.join(",")
         ),
         format!(
-            "put the binary of {} at {} ({} has it), move {} aside, and start it once with --initial-cluster-state=existing and \
-             an --initial-cluster of all members; never start it empty while its old id is listed",
+            "install the {} binary at {} (copy it from {}), move {} aside, and start the member once with \
+             --initial-cluster-state=existing and an --initial-cluster that lists all members; never start it empty \
+             while its old ID is listed",
             readd.to, binary.path, binary.staged, place.data_dir
         ),
-        "then `quorate plan` shows what is left".to_owned(),
+        "then run `quorate plan` to see the remaining steps".to_owned(),
     ]
 }

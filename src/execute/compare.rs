@@ -1,5 +1,5 @@
-//! Do all members hold the same data? `HashKV` at one revision says so, also across minors. Where a member's version has
-//! none, all keys are read.
+//! Checks that all members have the same data by comparing `HashKV` at one revision, which also works across minor
+//! versions. If a member's version lacks `HashKV`, all keys are read instead.
 
 use std::time::Duration;
 
@@ -18,21 +18,22 @@ use crate::observe::inventory::HashKv;
 use crate::plan::model::{Kind, Plan, StepId};
 use crate::units::{MemberName, Revision};
 
-/// Whom to tell what is waited for, and in which step.
+/// The sink for progress events, and the step that they belong to.
 pub type Tell<'a> = (&'a (dyn Fn(Event) + Send + Sync), StepId);
 
-/// A compaction between two members' answers makes them incomparable: then it is asked again.
+/// How often to try. A compaction between two members' responses makes their hashes incomparable.
 const MOST_TRIES: u32 = 5;
-/// Between two comparisons, where a compaction came between.
+/// The delay before retrying after a compaction.
 const PAUSE: Duration = Duration::from_millis(200);
 
-/// Asks all members at the lowest revision that any of them has.
+/// Compares all members at the lowest current revision among them.
 pub async fn compare(world: &Environment<'_>, tell: Tell<'_>, plan: &Plan) -> Result<EffectResult, ExecuteError> {
-    // The data is of an earlier time then, and so are users and passwords.
+    // Replaced data is from an earlier time, and so are its users and passwords.
     let is_put_back = plan.replacement().is_some();
     match compared(world, tell, plan.kind).await {
         Err(ExecuteError::Etcd(EtcdError::Denied { .. })) if is_put_back => Ok(skipped(
-            "authentication is on, and these credentials may not read all keys: nobody has compared the members",
+            "the members were not compared, because authentication is enabled and these credentials cannot read all \
+             keys",
         )),
         result => result,
     }
@@ -45,13 +46,13 @@ async fn compared(world: &Environment<'_>, tell: Tell<'_>, kind: Kind) -> Result
         return Ok(skipped("there are no members"));
     };
     let features = world.knowledge.features(oldest);
-    // The hash is of v3 keys alone, and a rollback ends with a proof of all.
+    // The hash covers only v3 keys, but a rollback must end by verifying all data.
     let v2_counts = kind == Kind::Rollback && features.has(Feature::V2Api);
     if !features.has(Feature::HashKv) || (v2_counts && has_v2_keys(world).await?) {
         return compare_keys::compare(world, tell, oldest).await;
     }
     match by_hash(world, tell).await {
-        // Up to 3.4 there is no hash at the very revision that was compacted to, though its keys can be read.
+        // Up to 3.4, HashKV fails at exactly the compacted revision, although the keys can be read there.
         Ok(None) | Err(ExecuteError::Etcd(EtcdError::Compacted { .. })) => {
             compare_keys::compare(world, tell, oldest).await
         }
@@ -60,7 +61,7 @@ async fn compared(world: &Environment<'_>, tell: Tell<'_>, kind: Kind) -> Result
     }
 }
 
-/// Whether all members let their v2 keys be read, and one has some.
+/// Returns whether the v2 keys of all members are readable, and at least one member has some.
 async fn has_v2_keys(world: &Environment<'_>) -> Result<bool, ExecuteError> {
     let mut keys = 0;
     for member in world.members.values() {
@@ -72,7 +73,7 @@ async fn has_v2_keys(world: &Environment<'_>) -> Result<bool, ExecuteError> {
     Ok(keys > 0)
 }
 
-/// `None` if a compaction came between the members' answers in every try.
+/// Returns `None` if a compaction came between the members' responses in every attempt.
 async fn by_hash(world: &Environment<'_>, tell: Tell<'_>) -> Result<Option<EffectResult>, ExecuteError> {
     for _ in 0..MOST_TRIES {
         let statuses = join_all(world.members.values().map(|member| member.client.status())).await;
@@ -100,7 +101,7 @@ async fn by_hash(world: &Environment<'_>, tell: Tell<'_>) -> Result<Option<Effec
     Ok(None)
 }
 
-/// `None` when the answers cannot be compared.
+/// Returns `None` if the responses are not comparable.
 fn verdict(revision: Revision, answers: &[(&MemberName, HashKv)]) -> Option<EffectResult> {
     let (_, first) = answers.first()?;
     if answers.iter().any(|(_, answer)| answer.compact_revision != first.compact_revision) {
@@ -112,9 +113,11 @@ fn verdict(revision: Revision, answers: &[(&MemberName, HashKv)]) -> Option<Effe
     }
     Some(EffectResult::Failed {
         todo: vec![
-            "find out which member is right before anything else is done (etcd's guide on data corruption)".to_owned(),
+            "find out which member has the correct data before doing anything else (see etcd's guide on data \
+             corruption)"
+                .to_owned(),
         ],
-        reason: format!("members hold different data at revision {revision}: {}", list(answers)),
+        reason: format!("members have different data at revision {revision}: {}", list(answers)),
         log: Vec::new(),
         cause: None,
     })
@@ -146,6 +149,6 @@ mod tests {
         assert_eq!(said([5, 5, 5], [1, 1, 1]), Some(equal));
         let Some(EffectResult::Failed { reason, .. }) = said([5, 5, 6], [1, 1, 1]) else { panic!("they differ") };
         assert!(reason.contains("different data at revision 7") && reason.contains("m3 00000006"), "{reason}");
-        assert_eq!(said([5, 5, 6], [1, 1, 2]), None, "of different revisions nothing can be said");
+        assert_eq!(said([5, 5, 6], [1, 1, 2]), None, "hashes with different compact revisions are not comparable");
     }
 }

@@ -1,5 +1,6 @@
-//! Do all members hold the same data, where the version has no `HashKV`? Every key is read from every member: the v3 key
-//! space at one revision, the v2 key space by the rules of [`v2_compare`], for a cluster that is written to meanwhile.
+//! Checks that all members have the same data on versions without `HashKV`. It reads every key from every member: the
+//! v3 key space at one revision, and the v2 key space by the rules of [`v2_compare`], which allow for concurrent
+//! writes.
 
 use futures_util::future::join_all;
 
@@ -15,16 +16,16 @@ use crate::journal::{Detail, EffectResult, KeysCompared};
 use crate::knowledge::Feature;
 use crate::units::{Bytes, MemberName, Version};
 
-/// What one kind of keys came to.
+/// The result of comparing one key space.
 enum Compared {
-    /// This kind is not served.
+    /// This key space is not served.
     Nothing,
     Equal(KeysCompared),
     /// One sentence for each member that differs.
     Differs(Vec<String>),
 }
 
-/// Reads all keys of all members. `version` is the oldest that one of them runs.
+/// Reads and compares all keys of all members. `version` is the oldest version that any member runs.
 pub async fn compare(
     world: &Environment<'_>,
     (events, step): Tell<'_>,
@@ -56,17 +57,17 @@ pub async fn compare(
     };
     let (v3, v2) = (equal(v3), equal(v2));
     if !differences.is_empty() {
-        let reason = format!("members hold different data: {}", differences.join("; "));
+        let reason = format!("members have different data: {}", differences.join("; "));
         return Ok(EffectResult::Failed { reason, log: Vec::new(), todo: Vec::new(), cause: None });
     }
     if v3.is_none() && v2.is_none() {
-        return Ok(skipped("no kind of keys is served"));
+        return Ok(skipped("the members serve neither v2 nor v3 keys"));
     }
     let members = u32::try_from(members.len()).unwrap_or(u32::MAX);
     Ok(done(Detail::KeysEqual { members, v3, v2 }))
 }
 
-/// At a revision that all of them have: each was asked for a linearizable read since it was the newest.
+/// Compares the v3 keys at one revision. A linearizable read on each member first ensures that it has that revision.
 async fn v3(world: &Environment<'_>, members: &[(&MemberName, &dyn EtcdAdmin)]) -> Result<Compared, ExecuteError> {
     let Some((_, first)) = members.first() else { return Ok(Compared::Nothing) };
     let revision = first.linearizable_read().await?;
@@ -87,7 +88,7 @@ async fn v3(world: &Environment<'_>, members: &[(&MemberName, &dyn EtcdAdmin)]) 
         .filter(|(_, digest)| (digest.keys, digest.digest) != (first.keys, first.digest))
         .map(|(name, digest)| {
             format!(
-                "v3 at revision {revision}: {name} holds {} keys (sha256 {}), {reference} {} (sha256 {})",
+                "v3 at revision {revision}: {name} has {} keys (sha256 {}), but {reference} has {} (sha256 {})",
                 digest.keys,
                 digest.digest.short(),
                 first.keys,
@@ -101,7 +102,7 @@ async fn v3(world: &Environment<'_>, members: &[(&MemberName, &dyn EtcdAdmin)]) 
     Ok(Compared::Equal(KeysCompared { keys: first.keys, digest: first.digest }))
 }
 
-/// For a cluster that compacts faster than its keys can be read at one revision.
+/// Compares page by page, for a cluster that compacts faster than all keys can be read at one revision.
 async fn v3_page_by_page(
     world: &Environment<'_>,
     members: &[(&MemberName, &dyn EtcdAdmin)],
@@ -117,7 +118,7 @@ async fn v3_page_by_page(
     })
 }
 
-/// The first member is read before the others and after them; what each of them holds must lie in between.
+/// Reads the first member before and after the others. Each other member's state must be between those two reads.
 async fn v2(members: &[(&MemberName, &dyn EtcdAdmin)]) -> Result<Compared, ExecuteError> {
     let Some(((reference, first), others)) = members.split_first() else { return Ok(Compared::Nothing) };
     let before = match first.v2_tree(Consistency::Linearizable).await {
@@ -125,7 +126,7 @@ async fn v2(members: &[(&MemberName, &dyn EtcdAdmin)]) -> Result<Compared, Execu
         tree => tree?,
     };
     let mut trees: Vec<(&MemberName, V2Tree)> = Vec::new();
-    // One after the other: each is held in memory as a whole.
+    // Read sequentially, because each tree is held entirely in memory.
     for (name, client) in others {
         trees.push((name, client.v2_tree(Consistency::Linearizable).await?));
     }

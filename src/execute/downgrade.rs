@@ -1,7 +1,8 @@
-//! What etcd is told about going down one minor: that it is to (`downgrade validate`, `enable`), or not any more (`cancel`).
+//! Enables (`downgrade validate`, `enable`) or cancels (`cancel`) a downgrade by one minor version.
 //!
-//! Each may be done again after a crash: what the members say in their status counts, before and after. A call is made
-//! through one member after the other until one takes it; whichever it is, it goes through raft.
+//! Both operations can be repeated after a crash, because they rely on the members' status before and after the call.
+//! The call is tried on one member after another until one accepts it. It goes through raft, so it does not matter
+//! which.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,13 +17,13 @@ use crate::knowledge::Feature;
 use crate::plan::model::{Action, DowngradeOrder, Step};
 use crate::units::{Advised, Hinted, MemberName, Minor, Version};
 
-/// Between two looks at what the members say.
+/// The interval between polls of the members' status.
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// For so long one call is given to show in the members' status before it is made through another member.
+/// How long to wait for a call to show in the members' status before trying another member.
 const SHOWS_WITHIN: Duration = Duration::from_secs(3);
 
-/// What one member says.
+/// The versions and downgrade target that one member reports.
 struct Told {
     server: Version,
     cluster: Option<Version>,
@@ -35,8 +36,9 @@ pub async fn enable(performer: &Performer<'_>, step: &Step) -> Result<EffectResu
     };
     let answers = look(performer).await?;
     match told(&answers) {
-        Some(to) if to == order.to => return Ok(skipped(&format!("etcd was told to go down to {to} already"))),
-        // The one before, that all have followed: the leader ends it within seconds, and so may we.
+        Some(to) if to == order.to => return Ok(skipped(&format!("the downgrade to {to} is already enabled"))),
+        // All members have completed the previous downgrade. The leader would cancel it within seconds, so it is safe
+        // to cancel here.
         Some(before) if is_over(&answers, before, performer.world.members.len()) => {
             if let Err(failed) = cancel_at_last(performer, before, order).await? {
                 return Ok(failed);
@@ -52,7 +54,7 @@ pub async fn enable(performer: &Performer<'_>, step: &Step) -> Result<EffectResu
             client.downgrade_validate(order.to).await?;
             client.downgrade_enable(order.to).await
         };
-        // An answer may get lost, and the call have come through.
+        // The call may have succeeded even if its response was lost.
         last = called.await.err();
         if shows(performer, Some(order.to)).await? {
             return Ok(done(Detail::DowngradeEnabled { to: order.to }));
@@ -65,14 +67,14 @@ pub async fn enable(performer: &Performer<'_>, step: &Step) -> Result<EffectResu
         Some(error) => {
             let Advised { seen: reason, advice: todo } = error.advised();
             EffectResult::Failed {
-                reason: format!("etcd does not go down to {}: {reason}", order.to),
+                reason: format!("cannot enable the downgrade to {}: {reason}", order.to),
                 log: Vec::new(),
                 todo,
                 cause: None,
             }
         }
         None => EffectResult::Failed {
-            reason: format!("etcd answered that it goes down to {}, and no member says so in its status", order.to),
+            reason: format!("etcd accepted the downgrade to {}, but no member reports it in its status", order.to),
             log: Vec::new(),
             todo: Vec::new(),
             cause: None,
@@ -85,7 +87,7 @@ pub async fn cancel(performer: &Performer<'_>, step: &Step) -> Result<EffectResu
         return Err(ExecuteError::WrongStep { step: step.id });
     };
     match told(&look(performer).await?) {
-        None => return Ok(skipped("etcd is not told to go down any more")),
+        None => return Ok(skipped("no downgrade is enabled any more")),
         Some(to) if to == order.to => {}
         Some(other) => return Ok(told_elsewhere(other, order)),
     }
@@ -95,7 +97,8 @@ pub async fn cancel(performer: &Performer<'_>, step: &Step) -> Result<EffectResu
     })
 }
 
-/// etcd answers success to a cancel that has failed: only the status of the members tells.
+/// Cancels the downgrade and waits until the members' status confirms it, because etcd reports success even if the
+/// cancel failed.
 async fn cancel_at_last(
     performer: &Performer<'_>,
     to: Minor,
@@ -113,13 +116,14 @@ async fn cancel_at_last(
         }
         performer.world.clock.sleep(PAUSE).await;
     }
-    let said = last.map_or_else(|| "etcd answers success".to_owned(), |error| error.to_string());
+    let said = last.map_or_else(|| "etcd reports success".to_owned(), |error| error.to_string());
     let reason = format!(
-        "the downgrade to {to} was to be cancelled, and after {} members still say that it is enabled ({said})",
+        "cannot cancel the downgrade to {to}: after {}, members still report it as enabled ({said})",
         order.within
     );
     let todo = vec![
-        "see in the leader's log why (\"failed to cancel downgrade\"); no member was stopped by this, and all serve"
+        "search the leader's log for \"failed to cancel downgrade\"; this step stopped no member, and all members \
+         are serving"
             .to_owned(),
     ];
     Ok(Err(EffectResult::Failed { reason, log: Vec::new(), todo, cause: None }))
@@ -127,15 +131,12 @@ async fn cancel_at_last(
 
 fn told_elsewhere(other: Minor, order: &DowngradeOrder) -> EffectResult {
     EffectResult::Refused {
-        reason: format!(
-            "etcd was told to go down to {other} meanwhile, by somebody else; this plan is about {}",
-            order.to
-        ),
-        todo: vec!["see who did it, and why; `quorate plan` says what is possible from there".to_owned()],
+        reason: format!("another client has enabled a downgrade to {other}, but this plan is for {}", order.to),
+        todo: vec!["find out who enabled it and why, then run `quorate plan` to see the options".to_owned()],
     }
 }
 
-/// What all members that answer say. Never nothing: then there is nobody to ask.
+/// Returns the status of every member that responds. Fails if none does.
 async fn look(performer: &Performer<'_>) -> Result<BTreeMap<MemberName, Told>, ExecuteError> {
     let each = performer.world.clients().into_iter().map(async |(name, client)| {
         let both = async { Ok::<_, EtcdError>((client.version().await?, client.status().await?)) };
@@ -162,23 +163,23 @@ async fn look(performer: &Performer<'_>) -> Result<BTreeMap<MemberName, Told>, E
 }
 
 fn told(answers: &BTreeMap<MemberName, Told>) -> Option<Minor> {
-    answers.values().find_map(|told| told.down_to)
+    answers.values().find_map(|state| state.down_to)
 }
 
-/// Whether all members, and the cluster, are where they were told to go.
+/// Returns whether all members and the cluster version have reached the downgrade target.
 fn is_over(answers: &BTreeMap<MemberName, Told>, to: Minor, members: usize) -> bool {
     let is_there = |told: &Told| told.server.minor() == to && told.cluster.as_ref().map(Version::minor) == Some(to);
     answers.len() == members && answers.values().all(is_there)
 }
 
-/// Members that know the call, and whose clusters do.
+/// Returns clients for the members that support the Downgrade RPC.
 fn callers<'a>(performer: &Performer<'a>, answers: &BTreeMap<MemberName, Told>) -> Vec<&'a dyn EtcdAdmin> {
     let knows = |told: &Told| performer.world.knowledge.features(&told.server).has(Feature::DowngradeApi);
     let mut clients = performer.world.clients();
     answers.iter().filter(|(_, told)| knows(told)).filter_map(|(name, _)| clients.remove(name)).collect()
 }
 
-/// Waits until the members that answer say this, and nothing else.
+/// Waits until all responding members report `wanted` as the downgrade target. Returns false on timeout.
 async fn shows(performer: &Performer<'_>, wanted: Option<Minor>) -> Result<bool, ExecuteError> {
     let begun = performer.world.clock.stopwatch();
     loop {

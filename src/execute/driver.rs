@@ -1,4 +1,4 @@
-//! The driver: performs what the engine directs. Thin: journal the intent, act, journal what came of it.
+//! The driver performs the engine's directives. It only journals the intent, acts, and journals the outcome.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -20,13 +20,13 @@ use crate::journal::{Effect, EffectResult, Ending, Entry, GateStage};
 use crate::plan::model::{Action, Gate, Kind, Plan, Step, StepId};
 use crate::units::{MemberName, Span};
 
-/// A look at members that takes longer says what is waited for.
+/// If an observation takes longer than this, the driver reports what it is waiting for.
 const LONG_LOOK: Duration = Duration::from_secs(1);
 
-/// Between two looks at whether clients wait too long, while a step works.
+/// The interval between checks for a client stall while an effect runs.
 const STALL_PAUSE: Duration = Duration::from_millis(200);
 
-/// A stop that was asked for: the name of the signal.
+/// Holds the name of the signal once a stop has been requested.
 pub type StopSignal = watch::Receiver<Option<String>>;
 
 /// The records of one run.
@@ -62,7 +62,7 @@ pub(crate) async fn drive(
     };
     driver.write(started)?;
     let reporting = driver.watcher.report(events);
-    // Clients are asked until the very end: the disks are never busier than when the last step is done.
+    // Keep probing availability until the very end, because the disks are busiest right after the last step.
     let performed = tokio::select! {
         biased;
         performed = driver.perform_and_tidy(&mut stop) => performed,
@@ -87,19 +87,19 @@ struct Driver<'a> {
     journal: &'a mut dyn JournalWriter,
     looks: Looks<'a>,
     performer: Performer<'a>,
-    /// Every reading of time is the span since this.
+    /// All times are measured from this instant.
     clock: Stopwatch<'a>,
-    /// When the gates before a step were last seen to hold, by both clocks.
+    /// When a step's preceding gates last passed, by the monotonic and the wall clock.
     ready_at: Option<Stopwatch<'a>>,
     watcher: &'a mut dyn AvailabilityProbe,
     stall_written: bool,
-    /// A wait that was left, to write down that an end is asked for.
+    /// A wait that was interrupted to journal a stop request or a stall.
     broken_off: Option<(StepId, GateStage, Wait)>,
     events: &'a (dyn Fn(Event) + Send + Sync),
 }
 
 impl<'a> Driver<'a> {
-    /// All steps, and what is left to do for none of them.
+    /// Performs all steps, then the cleanup that belongs to no step.
     async fn perform_and_tidy(&mut self, stop: &mut StopSignal) -> Result<Ending, ExecuteError> {
         let ending = self.perform_all(stop).await?;
         self.performer.begin_flush();
@@ -112,12 +112,13 @@ impl<'a> Driver<'a> {
         Ok(ending)
     }
 
-    /// Since the last step was done, nothing has to be undone for it, and nobody may be left to find it out.
+    /// Reports stalls and unresponsive members that appeared after the last step. They need no rollback, but the user
+    /// must hear about them.
     async fn tell_what_came_after(&mut self) -> Result<(), ExecuteError> {
         if let Some((_, longest, bound)) = self.watcher.stalled().filter(|_| !self.stall_written) {
             self.performer.notice(format!(
-                "no member answered for {} ms after the last step, while its disks were busy; the spec bears {} (rollout, slo, \
-                 max_stall)",
+                "no member responded for {} ms after the last step, while the disks were busy; the spec allows {} \
+                 (rollout.slo.max_stall)",
                 millis(longest),
                 Span::from_millis(millis(bound))
             ));
@@ -125,7 +126,7 @@ impl<'a> Driver<'a> {
         let looks = self.looks.look(&[], false).await.members;
         let plan = self.performer.plan;
         let answered = |name: &MemberName| plan.basis.members.get(name).is_some_and(|was| was.server_version.is_some());
-        // Nobody was to bring up those that a backup found down.
+        // A backup is not expected to start members that were already down.
         let looks = looks.into_iter().filter(|(member, _)| plan.kind != Kind::Backup || answered(member));
         let silent = looks.filter_map(|(member, seen)| Some((member, seen.why()?.to_owned())));
         let members: BTreeMap<_, _> = silent.collect();
@@ -183,8 +184,8 @@ impl<'a> Driver<'a> {
         }
     }
 
-    /// One effect, to its end. Who asks for a stop meanwhile is answered at once, and so are clients that wait too long: it may take
-    /// minutes.
+    /// Performs one effect to completion. An effect may take minutes, so stop requests and client stalls are journaled
+    /// as soon as they occur.
     async fn perform(
         &mut self,
         step: &Step,
@@ -201,7 +202,7 @@ impl<'a> Driver<'a> {
                 signal = asked_for(stop), if !*stop_written => Entry::StopRequested { signal },
                 entry = until_stalled(&**watcher, world.clock), if !*stall_written => entry,
             };
-            // Where it cannot be written now, that is told after the effect, which is not left half done for it.
+            // If the journal cannot be written now, finish the effect first and report the error afterwards.
             let Ok(line) = journal.append(entry) else { return performing.await };
             match line.entry {
                 Entry::StopRequested { .. } => *stop_written = true,
@@ -215,7 +216,7 @@ impl<'a> Driver<'a> {
         }
     }
 
-    /// Clients had to wait longer than the spec bears.
+    /// Journals a client stall that exceeded the spec's limit.
     fn write_stall(&mut self) -> Result<(), ExecuteError> {
         match stall(self.watcher).filter(|_| !self.stall_written) {
             Some(entry) => {
@@ -226,7 +227,7 @@ impl<'a> Driver<'a> {
         }
     }
 
-    /// What clients met during a step that is over. Of one that ends the run it is written at the end.
+    /// Journals the availability during a finished step. For the step that ends the run, it is journaled at the end.
     fn write_step_seen(&mut self, step: StepId) -> Result<(), ExecuteError> {
         match self.watcher.end_step(step) {
             Some(answers) => self.write(Entry::Availability { step: Some(step), answers }),
@@ -234,7 +235,7 @@ impl<'a> Driver<'a> {
         }
     }
 
-    /// The rest of it, at the end of the run.
+    /// Journals the remaining availability data at the end of the run.
     fn write_seen(&mut self, seen: Seen) -> Result<(), ExecuteError> {
         for (step, answers) in seen.steps {
             self.write(Entry::Availability { step: Some(step), answers })?;
@@ -245,19 +246,20 @@ impl<'a> Driver<'a> {
         }
     }
 
-    /// The run ends right here, because what comes next cannot be recorded.
+    /// Warns about a member that is left stopped when the run aborts because the journal cannot be written.
     fn tell_who_is_down(&self) {
         if let Some(member) = self.engine.member_that_is_down() {
             (self.events)(Event::Notice {
                 text: format!(
-                    "{member} was stopped and is not up again: once the journal can be written, `quorate apply` brings it up"
+                    "{member} was stopped and has not been restarted; once the journal is writable, run `quorate \
+                     apply` to start it"
                 ),
             });
         }
     }
 
-    /// The member in hand is about to be stopped, and the look that allowed it was a while ago: the controller stood
-    /// still meanwhile.
+    /// Returns whether the current member is about to be stopped on an outdated observation, which happens if the
+    /// controller was suspended.
     fn look_is_too_old(&self) -> bool {
         self.engine.is_before_a_stop()
             && self.ready_at.is_some_and(|at| is_stale(at.elapsed(), at.wall_elapsed().unwrap_or_default()))
@@ -270,8 +272,8 @@ impl<'a> Driver<'a> {
         Ok(())
     }
 
-    /// Looks until the gates hold, or the bound of one that does not is over. `None`: a stop was asked for meanwhile,
-    /// or clients stalled, and the engine has to be asked again what to wait for.
+    /// Polls until the gates pass or a failing gate times out. Returns `None` if a stop was requested or clients
+    /// stalled, in which case the engine must be asked for a new directive.
     async fn await_gates(
         &mut self,
         step: &Step,
@@ -292,7 +294,7 @@ impl<'a> Driver<'a> {
         loop {
             let ask_health = wait.asks_health(self.clock.elapsed());
             let looked_at = self.world.clock.stopwatch();
-            // The gates before a step are often those after the one before.
+            // A step's preceding gates are often the same as the previous step's final gates.
             let first = ask_health && stage == GateStage::Before;
             let silent = self.looks.silent();
             let (began, bound) = (self.clock.elapsed(), wait.bound());
@@ -304,10 +306,10 @@ impl<'a> Driver<'a> {
                 .report_while(LONG_LOOK, looking, || {
                     let (for_what, bound) = match silent.now() {
                         Some((member, within)) => {
-                            (format!("the host of {member} to answer"), wait.elapsed(began) + within)
+                            (format!("the host of {member} to respond"), wait.elapsed(began) + within)
                         }
                         None if wait.has_told() => return,
-                        None => ("the members' answers".to_owned(), bound),
+                        None => ("the members to respond".to_owned(), bound),
                     };
                     (self.events)(Event::Waiting {
                         step: step.id,
@@ -336,7 +338,7 @@ impl<'a> Driver<'a> {
                 }
                 Verdict::Wait { tell } => {
                     if let Some(for_what) = tell {
-                        // What the leader logs from here on says why, should the cluster version not move.
+                        // If the cluster version does not change, the leader's log from this point on will say why.
                         if moves_version && logs.is_none() {
                             let mut from_here = Logs::default();
                             from_here.mark(self.world).await;
@@ -373,7 +375,7 @@ impl<'a> Driver<'a> {
     }
 }
 
-/// The signal by which somebody asks for a stop, once that is so.
+/// Waits for a stop request and returns the name of its signal.
 async fn asked_for(stop: &mut StopSignal) -> String {
     match stop.wait_for(Option::is_some).await {
         Ok(signal) => signal.clone().unwrap_or_default(),
@@ -381,7 +383,7 @@ async fn asked_for(stop: &mut StopSignal) -> String {
     }
 }
 
-/// What is written of a stall that was longer than the spec bears.
+/// Returns the journal entry for a stall that exceeded the spec's limit, if there is one.
 fn stall(watcher: &dyn AvailabilityProbe) -> Option<Entry> {
     let (stalled, longest, bound) = watcher.stalled()?;
     Some(Entry::StallTooLong { step: stalled.step, stalled_ms: millis(longest), bound_ms: millis(bound) })

@@ -1,5 +1,5 @@
-//! The engine: which directive comes next. No I/O, no clock; its state is the fold of the journal's entries, so that
-//! a start and a resume are the same thing.
+//! The engine decides which directive comes next, without I/O or a clock. Its state is the fold of the journal's
+//! entries, so starting and resuming are the same.
 
 mod advice;
 
@@ -11,10 +11,10 @@ use crate::plan::model::{Action, Gate, MemberAction, Operation, Plan, Step, Step
 use crate::spec::model::OnFailure;
 use crate::units::{MemberName, Minor};
 
-/// What the driver has to do now.
+/// What the driver must do next.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Directive<'p> {
-    /// Judge these gates on fresh observations until they hold or their bound is over.
+    /// Evaluate these gates on fresh observations until they pass or time out.
     Await {
         step: &'p Step,
         stage: GateStage,
@@ -29,9 +29,9 @@ pub enum Directive<'p> {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Phase {
-    /// Between steps: the next one is picked, its gates are judged.
+    /// Between steps: the next step is picked and its gates are evaluated.
     Between,
-    /// The effect of this number is next, or in flight.
+    /// The effect with this index is next, or in flight.
     Effects {
         step: StepId,
         next: usize,
@@ -50,14 +50,14 @@ enum Phase {
     Ended(Ending),
 }
 
-/// Why a step failed, and what to do about it where that is known.
+/// Why a step failed, and any known hints.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Failure {
     reason: String,
     todo: Vec<String>,
 }
 
-/// What gates that failed say besides their reasons.
+/// The details of a gate failure, apart from its reasons.
 struct Found<'e> {
     culprits: &'e [MemberName],
     unwell: &'e [MemberName],
@@ -65,14 +65,14 @@ struct Found<'e> {
     cluster_version: Option<Minor>,
 }
 
-/// How often in one run a member may be put off because it has just become leader. Where leadership moves faster than
-/// this, waiting for a better moment is no use.
+/// How often in one run a member may be postponed because it has just become leader. If leadership changes more often
+/// than this, waiting for a better moment is pointless.
 const MOST_DEFERRALS: u32 = 16;
 
 pub struct Engine<'p> {
     plan: &'p Plan,
     done: BTreeSet<StepId>,
-    /// How often a member step was put off because its member led when its turn had come.
+    /// How often a member step was postponed because its member was the leader when its turn came.
     deferrals: u32,
     leader: Option<MemberName>,
     stop_requested: Option<String>,
@@ -82,7 +82,7 @@ pub struct Engine<'p> {
 }
 
 impl<'p> Engine<'p> {
-    /// At the start of a plan.
+    /// Creates an engine at the start of a plan.
     pub fn new(plan: &'p Plan) -> Self {
         Self {
             plan,
@@ -114,8 +114,8 @@ impl<'p> Engine<'p> {
         }
     }
 
-    /// Whether a member that runs is about to be stopped: nothing of its step has been done that a fresh look at the
-    /// gates before it would come too late for.
+    /// Returns whether a running member is about to be stopped, and its step has done nothing yet that makes it too
+    /// late to recheck the preceding gates.
     pub fn is_before_a_stop(&self) -> bool {
         match &self.phase {
             Phase::Effects { step, next } => self
@@ -126,7 +126,7 @@ impl<'p> Engine<'p> {
         }
     }
 
-    /// Takes in what happened. Entries that do not concern the engine change nothing.
+    /// Applies a journal entry. Entries that do not concern the engine change nothing.
     pub fn record(&mut self, entry: &Entry) {
         match entry {
             Entry::ReadyFor { step, leader, at_target, .. } => self.ready(*step, leader.clone(), at_target),
@@ -164,8 +164,8 @@ impl<'p> Engine<'p> {
         Directive::Await { step, stage: GateStage::Before, gates: step.before.clone() }
     }
 
-    /// All members were stopped, or some other plan had done it and this one finishes, and not all are back: no place to
-    /// leave a cluster in at a person's Ctrl-C.
+    /// Returns whether all members were stopped, by this plan or by one that this plan finishes, and are not all back
+    /// yet. Ctrl-C must not leave a cluster in that state.
     fn cluster_is_down(&self) -> bool {
         let begun = self.plan.steps().any(|step| {
             self.done.contains(&step.id)
@@ -175,8 +175,7 @@ impl<'p> Engine<'p> {
         begun && self.plan.steps().any(|step| ends(step) && !self.done.contains(&step.id))
     }
 
-    /// The next step: in the order of the plan, but a member that leads waits until the other members of its rung
-    /// are done.
+    /// Returns the next step in plan order, except that the leader waits until the other members of its rung are done.
     fn pick(&self) -> Option<&'p Step> {
         let next = self.plan.steps().find(|step| !self.done.contains(&step.id))?;
         if self.leads(next) {
@@ -185,7 +184,7 @@ impl<'p> Engine<'p> {
         Some(next)
     }
 
-    /// Whether the step stops the member that led when last seen.
+    /// Returns whether the step stops the last observed leader.
     fn leads(&self, step: &Step) -> bool {
         match &step.action {
             Action::Member(action) => self.leader.as_ref() == Some(&action.member),
@@ -193,7 +192,7 @@ impl<'p> Engine<'p> {
         }
     }
 
-    /// Other member steps that are not done, in the same rung.
+    /// Returns the other unfinished member steps of the same rung.
     fn other_members_of_rung(&self, step: &Step) -> impl Iterator<Item = &'p Step> {
         let rung = self.plan.rungs.iter().find(|rung| rung.steps.iter().any(|other| other.id == step.id));
         let id = step.id;
@@ -203,11 +202,11 @@ impl<'p> Engine<'p> {
             .filter(|other| !self.done.contains(&other.id))
     }
 
-    /// How the run ends at the next safe place, where it is not to go on to its end.
+    /// Returns the outcome with which the run must end early, at the next safe point, if there is one.
     fn early_ending(&self, step: Option<StepId>) -> Option<Ending> {
         if let Some(reason) = &self.lock_lost {
             let todo = vec![format!(
-                "run `{}` again: it takes the locks, looks at what is there, and finishes",
+                "run `{}` again to reacquire the locks and finish from the current state",
                 self.command()
             )];
             return Some(Ending::Failed { step, reason: reason.clone(), rolled_back: None, todo });
@@ -218,7 +217,7 @@ impl<'p> Engine<'p> {
         self.stop_requested.clone().map(|signal| Ending::Interrupted { signal })
     }
 
-    /// The member that was stopped and has not been started again, if there is one.
+    /// Returns the member that was stopped and has not been restarted, if there is one.
     pub fn member_that_is_down(&self) -> Option<MemberName> {
         match self.phase {
             Phase::Effects { step, next } if !self.plan.step(step).is_none_or(|step| stop_is_safe(step, next)) => {
@@ -229,8 +228,9 @@ impl<'p> Engine<'p> {
         }
     }
 
-    /// Before the last member of a rung, where the spec says so, unless the plan says that it was held there already. Members
-    /// that run the new minor, however that came, are not waited for.
+    /// Returns whether the run must pause before this step. It pauses before the last member of a rung if the spec asks
+    /// for that, unless the plan records that it has already paused there. Members that already run the new minor
+    /// version, for whatever reason, count as done.
     fn holds_before(&self, step: &Step, at_target: &[MemberName]) -> bool {
         let is_left = |other: &Step| self.member_of(other.id).is_some_and(|member| !at_target.contains(&member));
         let is_last = matches!(step.action, Action::Member(_)) && !self.other_members_of_rung(step).any(is_left);
@@ -246,7 +246,7 @@ impl<'p> Engine<'p> {
         let Some(step) = self.plan.step(id) else {
             return lost_step(id);
         };
-        // A stop is honored for as long as the member in hand still runs.
+        // A stop request is honored as long as the current member is still running.
         if let Some(ending) = self.early_ending(Some(id))
             && stop_is_safe(step, next)
             && !self.cluster_is_down()
@@ -280,14 +280,14 @@ impl<'p> Engine<'p> {
     }
 
     fn ready(&mut self, id: StepId, leader: Option<MemberName>, at_target: &[MemberName]) {
-        // Where nothing had to be looked at, what was last seen holds.
+        // If no observation was needed, keep the last observed leader.
         self.leader = leader.or(self.leader.take());
         let Some(step) = self.plan.step(id) else {
             return;
         };
         if self.leads(step) && self.deferrals < MOST_DEFERRALS && self.other_members_of_rung(step).next().is_some() {
             self.deferrals += 1;
-            // Also where this was the second look before one stop.
+            // This also applies if the gates were being rechecked just before the stop.
             self.phase = Phase::Between;
             return;
         }
@@ -324,7 +324,7 @@ impl<'p> Engine<'p> {
                 Some(Failure { reason: reason.clone(), todo: todo.clone() })
             }
             EffectResult::LeftOff => {
-                Some(Failure { reason: "it was left off in its middle".to_owned(), todo: Vec::new() })
+                Some(Failure { reason: "it was interrupted partway".to_owned(), todo: Vec::new() })
             }
             EffectResult::Done { .. } | EffectResult::Skipped { .. } | EffectResult::AlreadyDone { .. } => None,
         };
@@ -335,8 +335,8 @@ impl<'p> Engine<'p> {
                 Phase::GatesUndo { step: id, failure: failure.clone() }
             }
             (Phase::PuttingBack { step, failure }, Some(worse)) if *step == id => {
-                let reason = format!("{}; and the member could not be put back: {}", failure.reason, worse.reason);
-                // What somebody else has put there is for them to say.
+                let reason = format!("{}; rolling back the member also failed: {}", failure.reason, worse.reason);
+                // If another party changed the files, it is up to the user what happens to them.
                 let is_refused = matches!(result, EffectResult::Refused { .. });
                 let rest = if is_refused { vec![self.again()] } else { self.by_hand(id) };
                 let todo = [failure.todo.clone(), worse.todo, rest].concat();
@@ -368,7 +368,7 @@ impl<'p> Engine<'p> {
             };
             action.operations.iter().take(index).any(changes)
         };
-        // What was down before the step, on a binary that it is to lose, is not known to come up with it.
+        // A member that was already down, on the binary that is being replaced, may not start with that binary.
         let was_down = |action: &MemberAction| {
             let has = |wanted: fn(&Operation) -> bool| action.operations.iter().any(wanted);
             let (stops, swaps) = (
@@ -379,10 +379,10 @@ impl<'p> Engine<'p> {
         };
         match action {
             Some(action) if was_down(action) => {
-                failure.todo.push("mend what the reason names".to_owned());
+                failure.todo.push("fix the cause of this error".to_owned());
                 failure.todo.push(self.again());
             }
-            // Without a swap the old binary is in place: bringing it up is never a matter of policy.
+            // Without a swap, the old binary is still in place, so the member is restarted whatever the failure policy.
             Some(action)
                 if stopped(action)
                     && has_way_back(action)
@@ -392,10 +392,10 @@ impl<'p> Engine<'p> {
             }
             Some(action) if stopped(action) => failure.todo.extend(self.by_hand(id)),
             _ if self.cluster_is_down() => failure.todo = [self.while_down(), failure.todo].concat(),
-            // Nobody was stopped.
+            // No member was stopped.
             _ => {
                 if failure.todo.is_empty() {
-                    failure.todo.push("mend what the reason names".to_owned());
+                    failure.todo.push("fix the cause of this error".to_owned());
                 }
                 failure.todo.push(self.again());
             }
@@ -404,7 +404,7 @@ impl<'p> Engine<'p> {
     }
 
     fn gates_held(&mut self, id: StepId, leader: Option<MemberName>) {
-        // Where nothing had to be looked at, what was last seen holds.
+        // If no observation was needed, keep the last observed leader.
         self.leader = leader.or(self.leader.take());
         self.phase = match &self.phase {
             Phase::GatesAfter { step } if *step == id => {
@@ -413,7 +413,7 @@ impl<'p> Engine<'p> {
             }
             Phase::GatesUndo { step, failure } if *step == id => {
                 let mut failure = failure.clone();
-                failure.todo.push("find out why (the reason and the log lines say), and mend it".to_owned());
+                failure.todo.push("find the cause in the error and the log lines, and fix it".to_owned());
                 failure.todo.push(self.again());
                 self.ended(id, failure, self.member_of(id))
             }
@@ -425,7 +425,7 @@ impl<'p> Engine<'p> {
         let reason = match stage {
             GateStage::Before => format!("not ready for the step: {why}"),
             GateStage::After => format!("after the step: {why}"),
-            GateStage::Undo => format!("after it was put back: {why}"),
+            GateStage::Undo => format!("after the rollback: {why}"),
         };
         self.phase = match (&self.phase, stage) {
             (Phase::GatesAfter { .. }, GateStage::After) if self.putting_back_helps(id, found) => {
@@ -446,9 +446,10 @@ impl<'p> Engine<'p> {
         };
     }
 
-    /// Stopping a member again only helps when it does not serve, and all others are seen to (faults E2, E3 against E5).
-    /// One whose process is gone need not be stopped: whatever else is wrong, it is better up, on the binary that can be.
-    /// Once the cluster version has moved there is no way back for one that runs: the old binary would not stay up.
+    /// Returns whether to roll back the member. Stopping it again helps only if it is not serving and all others are
+    /// observed to be (faults E2 and E3, as opposed to E5). A member whose process has died needs no stop, so whatever
+    /// else is wrong, it is better to start it on a binary that works. Once the cluster version has changed, a running
+    /// member cannot be rolled back, because the old binary would exit.
     fn putting_back_helps(&self, id: StepId, found: &Found<'_>) -> bool {
         let sees_all = |step: &Step| step.after.iter().any(|gate| matches!(gate, Gate::AllHealthy { .. }));
         let moved = |action: &MemberAction| found.cluster_version.is_some_and(|minor| minor > action.from.minor());
@@ -481,7 +482,7 @@ fn has_way_back(action: &MemberAction) -> bool {
     action.binary.old_sha256.is_some() || (action.keeps_its_binary() && action.settings.is_some())
 }
 
-/// The gates of a member that was put back: it must serve again, on its old version.
+/// Returns the gates for a member that was rolled back. It must serve again, on its old version.
 fn undo_gates(step: &Step, action: &MemberAction) -> Vec<Gate> {
     let longest = |wanted: fn(&&Gate) -> bool| step.after.iter().filter(wanted).map(Gate::within).max();
     let any = longest(|_| true).unwrap_or_default();
@@ -496,7 +497,7 @@ fn undo_gates(step: &Step, action: &MemberAction) -> Vec<Gate> {
     gates
 }
 
-/// The effects of a step, in order.
+/// Returns the effects of a step, in order.
 pub fn effects(step: &Step) -> Vec<Effect> {
     match &step.action {
         Action::Stage { .. } => vec![Effect::Stage],
@@ -537,7 +538,7 @@ pub fn effects(step: &Step) -> Vec<Effect> {
     }
 }
 
-/// Whether a run may end before this effect without leaving a member down.
+/// Returns whether a run can end before this effect without leaving a member down.
 fn stop_is_safe(step: &Step, next: usize) -> bool {
     match &step.action {
         Action::Member(action) => {
@@ -548,11 +549,11 @@ fn stop_is_safe(step: &Step, next: usize) -> bool {
     }
 }
 
-/// A journal that names a step which the plan does not have belongs to another plan.
+/// Fails the run. A journal that refers to a step that is not in the plan belongs to another plan.
 fn lost_step<'p>(id: StepId) -> Directive<'p> {
     Directive::End(Ending::Failed {
         step: Some(id),
-        reason: format!("the journal speaks of step {}, which this plan does not have", id.0),
+        reason: format!("the journal refers to step {}, which is not in this plan", id.0),
         rolled_back: None,
         todo: Vec::new(),
     })

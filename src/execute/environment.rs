@@ -51,8 +51,8 @@ pub(crate) struct MemberHandle<'a> {
 }
 
 impl MemberHandle<'_> {
-    /// Closes all connections of ours to it, for it is about to be stopped: an open one makes newer versions wait a second.
-    /// None is made for the sake of availability while the answer lives.
+    /// Closes all of quorate's connections to a member that is about to be stopped, because an open connection delays
+    /// newer versions by a second. The availability probe does not reconnect until the returned guard is dropped.
     pub async fn let_go(&self) -> Away {
         self.client.close().await;
         self.quiet.keep_away().await

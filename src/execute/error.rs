@@ -1,4 +1,4 @@
-//! What goes wrong while a plan is performed.
+//! Errors that occur while a plan is executed.
 
 use std::time::Duration;
 
@@ -19,64 +19,61 @@ pub enum ExecuteError {
     State(#[from] StateError),
     #[error(transparent)]
     Backup(#[from] BackupError),
-    #[error("the plan knows no cluster id: a backup could be of another cluster")]
+    #[error("the plan has no cluster ID, so a backup could be of another cluster")]
     NoCluster,
-    #[error("the plan speaks of {member}, which the spec does not declare")]
+    #[error("the plan refers to {member}, which the spec does not declare")]
     UnknownMember { member: MemberName },
-    #[error("the release {version} for {arch} is not among those that were fetched for this plan")]
+    #[error("release {version} for {arch} was not fetched for this plan")]
     NoRelease { version: Version, arch: String },
-    #[error("{member}: its host was not seen when the plan was made")]
+    #[error("{member}: its host was unreachable when the plan was made")]
     NotSeen { member: MemberName },
-    #[error("the plan restores {wanted}, and {} was opened", .opened.as_deref().unwrap_or("no backup"))]
+    #[error("the plan restores {wanted}, but {} was opened", .opened.as_deref().unwrap_or("no backup"))]
     NoBackup { wanted: String, opened: Option<String> },
-    #[error("step {} is of another kind than its effect", step.0)]
+    #[error("the action of step {} does not match its effect", step.0)]
     WrongStep { step: StepId },
-    #[error(
-        "{member}: the binary that it ran is neither on its path nor in its process, so there would be no way back"
-    )]
+    #[error("{member}: its old binary is neither at its path nor still running, so it could not be rolled back")]
     OldBinaryGone { member: MemberName },
     #[error(
-        "{member}: the cluster version has moved to {minor}, past {from}: its old binary would not stay up, so \
-         the new one was started again"
+        "{member}: cannot roll back to {from} because the cluster version is now {minor} and the old binary would \
+         exit, so the new binary was restarted"
     )]
     NoWayBack { member: MemberName, minor: Minor, from: Version },
     #[error(
-        "{member}: whether the cluster version is still that of {from} is not known: no leader answers, and all other \
-         members may run the new minor; an older binary might not stay up, so the new one was started again"
+        "{member}: cannot confirm that the cluster version still matches {from}, because no leader responds and all \
+         other members may run the new minor version; the old binary might exit, so the new binary was restarted"
     )]
     WayBackNotKnown { member: MemberName, from: Version },
-    #[error("{member}: no leader was seen for {waited:?}: whether it leads itself is not known, so it is not stopped")]
+    #[error("{member}: not stopped, because no leader was observed for {waited:?} and it may be the leader itself")]
     LeaderNotSeen { member: MemberName, waited: Duration },
-    #[error("{member} leads, and no other member is healthy and near enough to take over")]
+    #[error("{member} is the leader, and no other member is healthy and caught up enough to take over")]
     NoHeir { member: MemberName },
-    #[error("{member} still leads {waited:?} after it was asked to hand leadership over")]
+    #[error("{member} is still the leader {waited:?} after the leadership transfer was requested")]
     StillLeads { member: MemberName, waited: Duration },
-    #[error("a plan of this kind may not stop all members at once")]
+    #[error("this kind of plan is not allowed to stop all members at once")]
     MayNotStopAll,
-    #[error("the note that belongs beside the data directories cannot be written: {reason}")]
+    #[error("cannot write the marker file next to the data directories: {reason}")]
     Note { reason: String },
-    #[error("{member}: nothing says how it is added again")]
+    #[error("{member}: the plan does not specify how to re-add it")]
     NoReadding { member: MemberName },
-    #[error("{member} is not taken off the list of members: {reasons}, after {waited:.0?}")]
+    #[error("{member} was not removed from the member list: {reasons}, after {waited:.0?}")]
     OthersUnwell { member: MemberName, reasons: String, waited: Duration },
     #[error(
-        "{member}: of the other members none runs {minor}: with {member} taken off the list, the cluster version would \
-         move on, and {minor} could not join any more; so the new binary was started again"
+        "{member}: cannot roll back because no other member runs {minor}; removing {member} would raise the cluster \
+         version and {minor} could no longer join, so the new binary was restarted"
     )]
     NotHeldBack { member: MemberName, minor: Minor },
-    #[error("{member} is still in the list of members {waited:?} after it was to be taken off it{}", told(.said))]
+    #[error("{member} is still in the member list {waited:?} after its removal was requested{}", told(.said))]
     StillListed { member: MemberName, waited: Duration, said: Option<String> },
-    #[error("{member} is not in the list of every other member {waited:?} after it was to be added{}", told(.said))]
+    #[error("{member} is not in every other member's member list {waited:?} after its addition was requested{}", told(.said))]
     NotListed { member: MemberName, waited: Duration, said: Option<String> },
-    #[error("{member} was added and started, and does not serve as a new member after {waited:.0?}")]
+    #[error("{member} was added and started, but is not serving as a new member after {waited:.0?}")]
     NotJoined { member: MemberName, waited: Duration },
-    #[error(
-        "{member} has left the cluster: what it had is of no use to it any more, and it is on its way to join again"
-    )]
+    #[error("{member} has left the cluster and is being re-added, so its old data can no longer be used")]
     HasLeft { member: MemberName },
     #[error(
-        "{member}: process {pid} still runs {waited:?} after SIGTERM; it is not killed: that could lose data{}",
-        if *suspended { format!(". Somebody has suspended it, and it hears nothing until `kill -CONT {pid}` on its host") } else { String::new() }
+        "{member}: process {pid} is still running {waited:?} after SIGTERM; quorate does not kill it because that \
+         could lose data{}",
+        if *suspended { format!(". The process is suspended and handles no signals until you run `kill -CONT {pid}` on its host") } else { String::new() }
     )]
     WouldNotStop { member: MemberName, pid: u32, waited: Duration, suspended: bool },
 }
@@ -98,7 +95,7 @@ fn told(said: &Option<String>) -> String {
 }
 
 impl ExecuteError {
-    /// Log lines that belong to it.
+    /// Returns the log lines that relate to this error.
     pub fn log(&self) -> Vec<String> {
         Vec::new()
     }

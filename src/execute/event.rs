@@ -1,4 +1,5 @@
-//! What the driver tells while it works. The view turns these into a terminal, lines, or JSON; nothing else prints.
+//! The events that the driver emits. The view renders them for a terminal, as plain lines or as JSON. Nothing else
+//! prints.
 
 use std::time::Duration;
 
@@ -13,9 +14,9 @@ use crate::units::{Bytes, MemberName};
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "event", rename_all = "kebab-case")]
 pub enum Event {
-    /// A line of the journal was written.
+    /// A journal entry was written.
     Journal(Line),
-    /// Gates are being judged and do not hold yet.
+    /// The run is waiting for gates that do not pass yet.
     Waiting {
         step: StepId,
         for_what: Vec<String>,
@@ -25,87 +26,87 @@ pub enum Event {
         #[serde(skip)]
         soaking: bool,
     },
-    /// Bytes are moving, or something takes its time.
+    /// A transfer or another slow operation is in progress.
     Progress {
         step: StepId,
         member: Option<MemberName>,
         what: String,
         done: Bytes,
         total: Option<Bytes>,
-        /// How long it may take in all.
+        /// The timeout of the whole operation.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         bound_ms: Option<u64>,
-        /// It is given up where no byte moves for so long.
+        /// The operation fails if no data is transferred for this long.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         stall_ms: Option<u64>,
     },
-    /// Log lines of the time of the run that nobody expected.
+    /// Unexpected lines that a member logged during the run.
     UnexpectedLog(UnexpectedLines),
-    /// How members answered in the last seconds, for a terminal: twice a second. JSON has the `availability` entries of the
-    /// journal instead.
+    /// The members' availability over the last few seconds, sent twice a second for a terminal. JSON output has the
+    /// journal's `availability` entries instead.
     Strip { members: Vec<MemberStrip> },
-    /// Something a person should know that changes nothing.
+    /// An informational message that does not affect the run.
     Notice { text: String },
 }
 
 impl Event {
-    /// Something that takes its time, at most `bound`, and moves no bytes that could be counted.
+    /// Returns a progress event for a slow operation that transfers no countable bytes, with an optional timeout.
     pub fn takes_time(step: StepId, what: impl Into<String>, bound: Option<Duration>) -> Self {
         let (bound_ms, stall_ms) = (bound.map(millis), None);
         Self::Progress { step, member: None, what: what.into(), done: Bytes(0), total: None, bound_ms, stall_ms }
     }
 }
 
-/// The first of the lines that say the same: others of its kind differ in times, numbers and ids alone.
+/// The first of a group of log lines that differ only in times, numbers and IDs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct LogLine {
     pub text: String,
-    /// So many there were.
+    /// The number of lines in the group.
     pub times: u64,
 }
 
-/// What a member logged while a run worked, and nobody expected; or that nobody knows.
+/// The unexpected or unrecognized lines that a member logged during a run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct UnexpectedLines {
     pub member: MemberName,
     pub lines: Vec<LogLine>,
-    /// Lines of further kinds.
+    /// The number of further lines, from groups that are not shown.
     pub left_out: u64,
-    /// Why its log was not read.
+    /// Why the member's log could not be read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unread: Option<String>,
-    /// What is known to have such lines for a symptom.
+    /// The known causes of these lines.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub causes: Vec<KnownCause>,
 }
 
-/// A fact of `modules/etcd` that a log line shows.
+/// A fact in `modules/etcd` that a log line is a symptom of.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct KnownCause {
     pub what: String,
-    /// What `explain` knows it by.
+    /// The name that `explain` accepts for the fact.
     pub name: String,
 }
 
-/// The last seconds of one member.
+/// One member's availability over the last few seconds.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct MemberStrip {
     pub member: MemberName,
-    /// One letter for each `cell_ms`, the newest last; which, is told at the strip of a whole run.
+    /// One letter for each `cell_ms`, newest last. The letters are the same as in the strip of a whole run.
     pub letters: String,
     pub cell_ms: u64,
-    /// How long its last answer took.
+    /// The latency of the member's last response.
     pub took_ms: Option<u64>,
-    /// How long ago that was.
+    /// The time since that response.
     pub silent_ms: Option<u64>,
 }
 
 impl UnexpectedLines {
-    /// How many there were in all.
+    /// Returns the total number of lines.
     #[must_use]
     pub fn number(&self) -> u64 {
         self.lines.iter().map(|line| line.times).sum::<u64>().saturating_add(self.left_out)

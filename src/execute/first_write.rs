@@ -1,4 +1,4 @@
-//! The first write through the v3 API: one key is put and deleted again, and every member has applied that.
+//! The first write through the v3 API. It puts and deletes one key, and waits until every member has applied that.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use crate::journal::{Detail, EffectResult};
 use crate::plan::model::{Action, FIRST_KEY, Step};
 use crate::units::{MemberName, Revision};
 
-/// Between two tries of the first write, each through the next member.
+/// The delay between attempts, each of which goes through the next member.
 const PAUSE: Duration = Duration::from_millis(500);
 
 pub async fn write(performer: &Performer<'_>, step: &Step) -> Result<EffectResult, ExecuteError> {
@@ -18,7 +18,7 @@ pub async fn write(performer: &Performer<'_>, step: &Step) -> Result<EffectResul
         return Err(ExecuteError::WrongStep { step: step.id });
     };
     let begun = performer.world.clock.stopwatch();
-    // Through one member after the other, so that one which fails is not asked alone.
+    // Rotate through the members, so that one failing member does not block the write.
     let mut error = None;
     for through in wanted.members.iter().cycle() {
         match write_through(performer, through, &wanted.members).await {
@@ -41,7 +41,7 @@ async fn write_through(
     let client = performer.world.member(through)?.client;
     client.put(FIRST_KEY.as_bytes(), b"").await?;
     let revision = client.delete(FIRST_KEY.as_bytes()).await?;
-    // A linearizable read is answered once the member has applied what was written before.
+    // A linearizable read returns once the member has applied all earlier writes.
     try_join_all(members.iter().map(async |name| {
         performer.world.member(name)?.client.linearizable_read().await?;
         Ok::<_, ExecuteError>(())

@@ -1,4 +1,4 @@
-//! Gates: does what must hold, hold? Pure functions on one fresh look at the cluster.
+//! Evaluates gates, as pure functions of one fresh observation of the cluster.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -8,46 +8,46 @@ use crate::observe::inventory::{Alarm, EtcdFacts, ListedMember, Seen};
 use crate::plan::model::{Gate, MemberAction};
 use crate::units::{MemberId, MemberName, Minor, RaftIndex, RaftTerm, Sha256, Version};
 
-/// How far a voter may be behind the leader and still count as caught up when another member is to be stopped.
+/// How far a voter may lag behind the leader and still count as caught up when another member is about to be stopped.
 pub const QUORUM_LAG: RaftIndex = RaftIndex(1000);
 
-/// One look at all members, taken at one time.
+/// An observation of all members at one time.
 #[derive(Debug, Clone, Default)]
 pub struct Look {
     pub members: BTreeMap<MemberName, Seen<EtcdFacts>>,
-    /// Digest of what a member's process really runs, where it was looked at.
+    /// The digest of each member's running binary, if it was checked.
     pub running: BTreeMap<MemberName, Sha256>,
-    /// Members whose process is known not to run.
+    /// The members whose process is known not to be running.
     pub dead: BTreeSet<MemberName>,
 }
 
-/// How the gates of a step stand.
+/// The result of evaluating a step's gates.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Judgement {
-    /// One sentence for each thing that does not hold; empty when all holds.
+    /// One sentence for each unmet condition. Empty if all gates pass.
     pub waiting: Vec<String>,
-    /// The members these sentences are about.
+    /// The members that these sentences are about.
     pub culprits: BTreeSet<MemberName>,
-    /// Those of them that do not serve as they should; the others only lag behind, or list other members than was planned
-    /// for.
+    /// The culprits that are not serving properly. The other culprits only lag behind, or report an unexpected member
+    /// list.
     pub unwell: BTreeSet<MemberName>,
-    /// Those of them whose process is known to be gone.
+    /// The culprits whose process is known to have exited.
     pub dead: BTreeSet<MemberName>,
-    /// The newest cluster version that a member told.
+    /// The highest cluster version that any member reported.
     pub cluster_version: Option<Minor>,
-    /// The newest raft term: each election begins one.
+    /// The highest raft term. Each election starts a new one.
     pub term: Option<RaftTerm>,
     /// Waiting longer cannot help.
     pub hopeless: bool,
-    /// A member that was started does not serve what it should yet: that has a bound of its own.
+    /// A member that was started is not serving the expected version yet. That has its own timeout.
     pub not_up: bool,
-    /// What does not hold keeps nobody from serving.
+    /// The unmet conditions do not keep any member from serving.
     pub serves: bool,
-    /// Which gates do not hold, by their place. Those that wait for time are not among them.
+    /// The indexes of the failing gates, excluding gates that only wait for time to pass.
     pub unmet: BTreeSet<usize>,
     /// Only the soak time is left.
     pub soaking: bool,
-    /// What is left of the waits for time, once nothing else is missing.
+    /// The remaining time of the timed waits, once all other gates pass.
     pub time_left: Duration,
 }
 
@@ -63,7 +63,7 @@ impl Judgement {
 }
 
 impl Look {
-    /// Who leads, if all that answer agree on it and it is one of the declared.
+    /// Returns the leader, if all responding members agree on it and it is a declared member.
     pub fn leader(&self) -> Option<&MemberName> {
         let mut leaders = self.answering().map(|(_, facts)| facts.leader);
         let first = leaders.next()??;
@@ -71,7 +71,7 @@ impl Look {
         self.name_of(first)
     }
 
-    /// Who leads by what all but this member say.
+    /// Returns the leader according to all members except this one.
     pub fn leader_of_others(&self, member: &MemberName) -> Option<&MemberName> {
         let mut leaders = self.answering().filter(|(name, _)| *name != member).map(|(_, facts)| facts.leader);
         let first = leaders.next()??;
@@ -79,12 +79,12 @@ impl Look {
         self.name_of(first).filter(|name| *name != member)
     }
 
-    /// The newest cluster version that any member tells.
+    /// Returns the highest cluster version that any member reports.
     pub fn cluster_version(&self) -> Option<Minor> {
         self.answering().filter_map(|(_, facts)| facts.cluster_version.as_ref().map(Version::minor)).max()
     }
 
-    /// Who else answers with the minor that this member is to have, or one beyond it.
+    /// Returns the other responding members that have reached or passed this member's target minor version.
     pub fn others_at(&self, action: &MemberAction) -> impl Iterator<Item = &MemberName> {
         let (goes_down, to) = (action.to < action.from, action.to.minor());
         let is_there = move |minor: Minor| if goes_down { minor <= to } else { minor >= to };
@@ -93,7 +93,7 @@ impl Look {
             .map(|(name, _)| name)
     }
 
-    /// Whether all members but this one may run the minor or a newer one: one that does not answer may.
+    /// Returns whether all other members may be running `minor` or newer. An unresponsive member is assumed to.
     pub fn others_may_all_run(&self, member: &MemberName, minor: Minor) -> bool {
         let others = self.members.iter().filter(|(name, _)| *name != member);
         others.filter_map(|(_, seen)| seen.known()).all(|facts| facts.server_version.minor() >= minor)
@@ -112,7 +112,7 @@ impl Look {
     }
 }
 
-/// Judges all gates. `steady` is how long everything but the waits for time has held without a break.
+/// Evaluates all gates. `steady` is how long all gates other than the timed waits have passed without interruption.
 pub fn judge(gates: &[Gate], look: &Look, steady: Duration) -> Judgement {
     let mut judgement = Judgement::default();
     let mut besides = Judgement::default();
@@ -140,14 +140,14 @@ pub fn judge(gates: &[Gate], look: &Look, steady: Duration) -> Judgement {
                 let is_only_wait = judgement.waiting.is_empty() || judgement.soaking;
                 judgement.soaking = is_only_wait && matches!(gate, Gate::Soak { .. });
                 judgement.waiting.push(match gate {
-                    Gate::Soak { .. } => format!("soak: all have to stay healthy for {left_s:.0} s more"),
-                    _ => format!("settling of v2 data: {left_s:.0} s left"),
+                    Gate::Soak { .. } => format!("soak: all members must stay healthy for another {left_s:.0} s"),
+                    _ => format!("v2 data is settling: {left_s:.0} s left"),
                 });
                 judgement.time_left = judgement.time_left.max(left);
             }
         }
     }
-    // Two gates may wait for the same thing: it is told once.
+    // Two gates may wait for the same condition, so report it only once.
     let mut said = BTreeSet::new();
     judgement.waiting.retain(|sentence| said.insert(sentence.clone()));
     judgement.dead = look.dead.intersection(&judgement.culprits).cloned().collect();
@@ -157,7 +157,7 @@ pub fn judge(gates: &[Gate], look: &Look, steady: Duration) -> Judgement {
     judgement
 }
 
-/// Judges one gate as if it were alone. Waits for time always hold here.
+/// Evaluates one gate in isolation. Timed waits always pass here.
 fn judge_one(gate: &Gate, look: &Look) -> Judgement {
     let mut judgement = Judgement::default();
     match gate {
@@ -190,7 +190,7 @@ fn judge_one(gate: &Gate, look: &Look) -> Judgement {
 }
 
 fn cluster_version(look: &Look, minor: Minor, judgement: &mut Judgement) {
-    // It never moves above the oldest member.
+    // The cluster version never exceeds that of the oldest member.
     let older: Vec<_> = look.answering().filter(|(_, facts)| facts.server_version.minor() < minor).collect();
     for (name, facts) in &older {
         judgement.blame(name, runs_older(name, &facts.server_version));
@@ -204,7 +204,7 @@ fn cluster_version(look: &Look, minor: Minor, judgement: &mut Judgement) {
         if shown != Some(minor) {
             let shown = shown.map_or_else(|| "no cluster version".to_owned(), |minor| minor.to_string());
             let held = facts.downgrade_to.filter(|to| *to < minor).map_or_else(String::new, |to| {
-                format!(" (etcd was told to go down to {to}, and stays there until that is cancelled)")
+                format!(" (a downgrade to {to} is enabled, which keeps the version there until it is canceled)")
             });
             judgement.blame(name, format!("{name} is at cluster version {shown}, not yet at {minor}{held}"));
         }
@@ -212,20 +212,21 @@ fn cluster_version(look: &Look, minor: Minor, judgement: &mut Judgement) {
     unanswered(look, judgement);
 }
 
-/// Of a member that was taken to a newer version before.
+/// Describes a member that runs an older version again after it was upgraded.
 pub fn runs_older(name: &MemberName, version: &Version) -> String {
-    format!("{name} runs {version} again: somebody has put another binary in its place and restarted it")
+    format!("{name} runs {version} again: its binary was replaced and it was restarted outside this run")
 }
 
-/// Of members above this minor: their storage is what an older binary would have to read. One that is at it has its own.
+/// Checks the storage version of members above `minor`, because the older binary will have to read that storage. A
+/// member already at `minor` need not report one.
 fn storage_version(look: &Look, minor: Minor, judgement: &mut Judgement) {
     for (name, facts) in look.answering() {
         let is_above = facts.server_version.minor() > minor;
         match facts.storage_version.as_ref().map(Version::minor) {
             Some(shown) if shown == minor => {}
             None if !is_above => {}
-            Some(shown) => judgement.blame(name, format!("{name} has storage of version {shown}, not yet {minor}")),
-            None => judgement.blame(name, format!("{name} does not say which version its storage has")),
+            Some(shown) => judgement.blame(name, format!("{name} has storage version {shown}, not yet {minor}")),
+            None => judgement.blame(name, format!("{name} does not report its storage version")),
         }
     }
     unanswered(look, judgement);
@@ -246,7 +247,7 @@ fn all_healthy(look: &Look, judgement: &mut Judgement) {
     well(look, |_| false, judgement);
 }
 
-/// While there is any alarm, etcd says of itself that it is not healthy.
+/// Checks health but tolerates NOSPACE. etcd reports itself unhealthy while any alarm is active.
 fn all_serve(look: &Look, judgement: &mut Judgement) {
     well(look, |alarm| alarm.kind == Alarm::NO_SPACE, judgement);
 }
@@ -255,10 +256,10 @@ fn well(look: &Look, passes: impl Fn(&Alarm) -> bool, judgement: &mut Judgement)
     unanswered(look, judgement);
     for (name, facts) in look.answering() {
         if let Some(said) = facts.unhealthy.as_ref().filter(|_| !facts.alarms.iter().any(&passes)) {
-            judgement.blame(name, format!("{name} says it is not healthy: {said}"));
+            judgement.blame(name, format!("{name} reports that it is unhealthy: {said}"));
         }
         for alarm in facts.alarms.iter().filter(|alarm| !passes(alarm)) {
-            // An alarm is the cluster's: every member lists it, only the one it is about is to blame.
+            // Every member lists all of the cluster's alarms, so blame only the member that the alarm is about.
             let about = look.name_of(alarm.member).unwrap_or(name);
             let sentence = format!("alarm {} on {about}", alarm.kind);
             if !judgement.waiting.contains(&sentence) {
@@ -284,7 +285,7 @@ fn one_leader(look: &Look, judgement: &mut Judgement) {
     }
 }
 
-/// The leader that a quorum of the members sees, one of those that answer: nothing is wrong with them, but with the others.
+/// Returns the responding leader that a quorum of members agrees on. Only the members that disagree are at fault.
 fn agreed_leader(look: &Look) -> Option<MemberId> {
     let sees = |id: MemberId| look.answering().filter(|(_, facts)| facts.leader == Some(id)).count();
     let quorum = look.members.len() / 2 + 1;
@@ -293,7 +294,7 @@ fn agreed_leader(look: &Look) -> Option<MemberId> {
 
 fn member_list(look: &Look, expected: &[ListedMember], judgement: &mut Judgement) {
     unanswered(look, judgement);
-    // Client URLs are announced by each member when it starts, so they may lag behind; who is a member does not.
+    // Ignore client URLs. Each member announces them when it starts, so they may lag, unlike the membership itself.
     let identity = |members: &[ListedMember]| -> BTreeSet<(MemberId, Vec<String>, bool)> {
         members.iter().map(|member| (member.id, member.peer_urls.clone(), member.is_learner)).collect()
     };
@@ -307,7 +308,7 @@ fn member_list(look: &Look, expected: &[ListedMember], judgement: &mut Judgement
         let gone: Vec<String> = wanted.difference(&seen).map(describe).collect();
         if !added.is_empty() || !gone.is_empty() {
             let difference = format!(
-                "{name} lists other members than the plan was made for: new [{}], gone [{}]",
+                "{name} reports a member list that differs from the plan: added [{}], removed [{}]",
                 added.join("; "),
                 gone.join("; ")
             );
@@ -340,14 +341,17 @@ fn quorum_without(look: &Look, stopped: &MemberName, judgement: &mut Judgement) 
     if voters.is_empty() || ready < quorum {
         judgement.blame(
             stopped,
-            format!("without {stopped}, {ready} of {} voters would serve; quorum is {quorum}", voters.len()),
+            format!(
+                "without {stopped}, only {ready} of {} voters would be serving, but quorum is {quorum}",
+                voters.len()
+            ),
         );
     }
 }
 
 fn runs_version(look: &Look, member: &MemberName, version: &str, sha256: Sha256, judgement: &mut Judgement) {
     if look.dead.contains(member) {
-        judgement.blame(member, format!("{member}: its process is gone"));
+        judgement.blame(member, format!("{member}: its process has exited"));
         return;
     }
     match look.facts(member) {
@@ -357,11 +361,11 @@ fn runs_version(look: &Look, member: &MemberName, version: &str, sha256: Sha256,
             judgement.blame(
                 member,
                 format!(
-                    "{member} answers version {seen}, not {version}: what starts it (its unit, a script) runs another file, or has put \
-                     another one in that place"
+                    "{member} reports version {seen}, not {version}: its unit or start script runs another file, or \
+                     has replaced the binary"
                 ),
             );
-            // A process stays what it was started from.
+            // A running process cannot change its version.
             judgement.hopeless = true;
         }
         Some(_) => {}
@@ -370,12 +374,12 @@ fn runs_version(look: &Look, member: &MemberName, version: &str, sha256: Sha256,
         Some(running) if *running == sha256 => {}
         Some(running) => judgement
             .blame(member, format!("{member} runs a binary with sha256 {}, not {}", running.short(), sha256.short())),
-        None => judgement.blame(member, format!("{member}: what its process runs was not seen yet")),
+        None => judgement.blame(member, format!("{member}: its running binary has not been checked yet")),
     }
 }
 
 fn unanswered_one(look: &Look, member: &MemberName, judgement: &mut Judgement) {
-    let why = look.members.get(member).and_then(Seen::why).unwrap_or("it was not asked");
+    let why = look.members.get(member).and_then(Seen::why).unwrap_or("it was not queried");
     let sentence = format!("{member} does not answer: {why}");
     if !judgement.waiting.contains(&sentence) {
         judgement.blame(member, sentence);
@@ -395,12 +399,12 @@ fn caught_up(look: &Look, member: &MemberName, entries: RaftIndex, judgement: &m
     }
 }
 
-/// How far a member is, by the best that its version tells.
+/// Returns a member's applied index, or its raft index if its version does not report that.
 fn applied(facts: &EtcdFacts) -> Option<RaftIndex> {
     facts.raft_applied_index.or(facts.raft_index)
 }
 
-/// These members alone: the others may be down, and what was seen of them does not matter.
+/// Checks only these members. The others may be down, and are ignored.
 fn serving(look: &Look, members: &[MemberName], judgement: &mut Judgement) {
     let mut leaders = BTreeSet::new();
     for name in members {
@@ -409,7 +413,7 @@ fn serving(look: &Look, members: &[MemberName], judgement: &mut Judgement) {
             continue;
         };
         if let Some(said) = &facts.unhealthy {
-            judgement.blame(name, format!("{name} says it is not healthy: {said}"));
+            judgement.blame(name, format!("{name} reports that it is unhealthy: {said}"));
         }
         match facts.leader.and_then(|leader| look.name_of(leader)) {
             Some(leader) if members.contains(leader) => {
@@ -441,10 +445,10 @@ fn declared_members(look: &Look, names: &[MemberName], judgement: &mut Judgement
     }
 }
 
-/// Why the old binary would not stay up, or why that is not known. The leader decides the cluster version once all members
-/// run the new one; a follower may be behind and tell the old one still.
+/// Returns an error if the old binary would exit after a rollback, or if that cannot be ruled out. The leader raises
+/// the cluster version once all members run the new one, and a lagging follower may still report the old version.
 pub fn no_way_back(action: &MemberAction, look: &Look) -> Option<ExecuteError> {
-    // A newer binary comes up in a cluster of either version.
+    // A newer binary starts in a cluster of either version.
     if action.from.minor() > action.to.minor() {
         return None;
     }

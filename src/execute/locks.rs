@@ -1,4 +1,4 @@
-//! The locks of a run on its hosts, looked at before each effect.
+//! A run's host locks, which are checked before each effect.
 
 use std::sync::Arc;
 
@@ -6,7 +6,7 @@ use futures_util::future::join_all;
 
 use crate::host::HostLock;
 
-/// One for each host and place. All go when the last clone is dropped.
+/// One lock for each host and path. All are released when the last clone is dropped.
 #[derive(Debug, Clone, Default)]
 pub struct Locks(Arc<Vec<HostLock>>);
 
@@ -21,15 +21,16 @@ impl Locks {
         self.0.is_empty()
     }
 
-    /// Whether all are held; else which is not, and why.
+    /// Checks that all locks are held. The error says which one was lost, and why.
     pub async fn check(&self) -> Result<(), String> {
         let checks = self.0.iter().map(async |lock| {
-            lock.check().await.map_err(|why| format!("the lock on {} ({}) is lost: {why}", lock.host(), lock.path()))
+            lock.check().await.map_err(|why| format!("lost the lock on {} ({}): {why}", lock.host(), lock.path()))
         });
         join_all(checks).await.into_iter().collect()
     }
 
-    /// Lets them go, and waits until the hosts have. Where somebody else still holds them, they go later.
+    /// Releases the locks and waits for the hosts to confirm. If another clone still exists, they are released when it
+    /// is dropped.
     pub async fn release(self) {
         let Ok(locks) = Arc::try_unwrap(self.0) else { return };
         join_all(locks.into_iter().map(HostLock::release)).await;

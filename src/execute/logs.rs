@@ -1,4 +1,4 @@
-//! Log lines of the time of a run: the expected ones are told from those that a person should see.
+//! Reads the members' logs for the duration of a run, and reports the lines that are not expected.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,29 +13,29 @@ use crate::plan::model::{Plan, StepId};
 use crate::runtime::{LOG_DEADLINE, LogCursor};
 use crate::units::MemberName;
 
-/// Most lines of one member that are read at the end of a run, and most that are shown.
+/// The maximum number of lines that are read from each member at the end of a run.
 const MOST_READ: u32 = 2000;
-/// Most kinds of unexpected lines of one member that are told.
+/// The maximum number of groups of unexpected lines that are reported for each member.
 const MOST_SHOWN: usize = 20;
 
-/// Where each member's log ended when the run began.
+/// The position of each member's log at the start of the run.
 #[derive(Default)]
 pub struct Logs {
-    /// `None` before it was looked at; why, where that could not be told.
+    /// `None` until the positions are recorded. An error says why a position is unknown.
     cursors: Option<BTreeMap<MemberName, Result<LogCursor, String>>>,
-    /// Who was started since, and so has said something.
+    /// The members that were started since then, and so must have logged something.
     started: BTreeSet<MemberName>,
 }
 
 impl Logs {
-    /// Remembers where the logs end now, if that was not done yet.
+    /// Records the current end of each log, unless that was already done.
     pub async fn mark(&mut self, world: &Environment<'_>) {
         if self.cursors.is_some() {
             return;
         }
         let each = world.members.iter().filter(|(_, member)| member.facts.is_some());
         let each = each.map(async |(name, member)| (name, member.runtime.log_cursor().await));
-        // A log that cannot be read is no reason not to upgrade.
+        // An unreadable log must not block an upgrade.
         let each = join_all(each).await.into_iter();
         self.cursors =
             Some(each.map(|(name, cursor)| (name.clone(), cursor.map_err(|error| error.to_string()))).collect());
@@ -48,7 +48,7 @@ impl Logs {
     pub async fn tell_unexpected(&self, world: &Environment<'_>, plan: &Plan, events: &(dyn Fn(Event) + Send + Sync)) {
         let each =
             self.cursors.iter().flatten().map(async |(name, cursor)| (name, self.read(world, name, cursor).await));
-        events(Event::takes_time(StepId(0), "reading what the members have logged", Some(LOG_DEADLINE)));
+        events(Event::takes_time(StepId(0), "reading the members' logs", Some(LOG_DEADLINE)));
         for (name, read) in join_all(each).await {
             let told = |lines, left_out, unread, causes| {
                 events(Event::UnexpectedLog(UnexpectedLines { member: name.clone(), lines, left_out, unread, causes }));
@@ -80,25 +80,24 @@ impl Logs {
         let read = member.runtime.log_lines_since(cursor, MOST_READ).await;
         let lines = read.map_err(|error| error.to_string())?.lines;
         if lines.is_empty() && self.started.contains(name) {
-            return Err(
-                "it was started, and not a line of it is where its service logs to: it logs elsewhere".to_owned()
-            );
+            return Err("it was started, but its service's log has no new lines, so it must log elsewhere".to_owned());
         }
         Ok(lines)
     }
 }
 
-/// By which line a leader says that a member did not tell it its version; it asks on the peer URL, each few seconds.
+/// The log pattern with which a leader reports that it could not get a member's version. The leader asks at the peer
+/// URL every few seconds.
 const VERSION_NOT_TOLD: &str = "peer-version-not-reached";
 
 impl Logs {
-    /// Why the cluster version does not move, by the log of who decides it since the mark: one sentence for each member
-    /// that does not answer on its peer URL.
+    /// Explains why the cluster version does not change, using the leader's log since the mark. Returns one sentence
+    /// for each member that does not respond on its peer URL.
     pub async fn versions_not_told(&self, world: &Environment<'_>, look: &Look) -> Vec<String> {
         let Some(leader) = look.leader() else { return Vec::new() };
         let Some(Ok(cursor)) = self.cursors.as_ref().and_then(|cursors| cursors.get(leader)) else { return Vec::new() };
         let Ok(member) = world.member(leader) else { return Vec::new() };
-        // A log that cannot be read leaves the question open, as it was.
+        // If the log is unreadable, the cause stays unknown.
         let Ok(read) = member.runtime.log_lines_since(cursor, MOST_READ).await else { return Vec::new() };
         let Some(facts) = look.members.get(leader).and_then(Seen::known) else { return Vec::new() };
         let is_one = |line: &&String| {
@@ -110,16 +109,16 @@ impl Logs {
     }
 }
 
-/// The newest line about this member.
+/// Describes the latest log line about this member.
 fn not_told(leader: &MemberName, listed: &ListedMember, lines: &[&String]) -> Option<String> {
     let id = listed.id.to_string();
     let is_about = |line: &str| line.contains(&id) || listed.peer_urls.iter().any(|url| line.contains(url));
     let line = lines.iter().rev().find(|line| is_about(line))?;
     let urls = listed.peer_urls.join(", ");
-    Some(format!("{} does not answer {leader}, which leads, on its peer URL ({urls}): {line}", listed.name))
+    Some(format!("{} does not respond to the leader {leader} on its peer URL ({urls}): {line}", listed.name))
 }
 
-/// Lines that say the same are one, in the order in which they came first.
+/// Groups similar lines, in order of first appearance.
 fn alike(lines: Vec<String>) -> Vec<LogLine> {
     let (mut kinds, mut places) = (Vec::<LogLine>::new(), BTreeMap::new());
     for text in lines {
@@ -127,7 +126,7 @@ fn alike(lines: Vec<String>) -> Vec<LogLine> {
         match kinds.get_mut(place) {
             Some(kind) => kind.times += 1,
             None => {
-                // In place of the time where the journal has it.
+                // This placeholder replaces the timestamp when journald records it.
                 let text = text.strip_prefix("- - ").map(str::to_owned).unwrap_or(text);
                 kinds.push(LogLine { text, times: 1 });
             }
@@ -136,8 +135,8 @@ fn alike(lines: Vec<String>) -> Vec<LogLine> {
     kinds
 }
 
-/// What a line says, without when, how often and about whom: its level, message and error; of one that is no JSON, its words without
-/// those that have digits.
+/// Returns a grouping key that omits times, counts and IDs. For a JSON line, that is its level, message and error. For
+/// other lines, it is the words that contain no digits.
 fn gist(line: &str) -> String {
     if let Ok(fields) = serde_json::from_str::<BTreeMap<String, serde_json::Value>>(line) {
         return ["level", "msg", "error"]
@@ -148,7 +147,7 @@ fn gist(line: &str) -> String {
     line.split_whitespace().filter(is_said).collect::<Vec<_>>().join(" ")
 }
 
-/// What these lines are symptoms of, each once.
+/// Returns the distinct known causes of these lines.
 fn known_causes(knowledge: &Knowledge, plan: &Plan, lines: &[String]) -> Vec<KnownCause> {
     let mut causes: Vec<KnownCause> = Vec::new();
     for line in lines {
@@ -163,7 +162,7 @@ fn known_causes(knowledge: &Knowledge, plan: &Plan, lines: &[String]) -> Vec<Kno
     causes
 }
 
-/// A line is expected when it is so for the version before or after.
+/// Returns whether a line is unexpected for both the old and the new version.
 fn is_unexpected(world: &Environment<'_>, plan: &Plan, line: &str) -> bool {
     let versions = plan.summary.from.iter().chain(std::iter::once(&plan.summary.to));
     let mut verdicts = versions.map(|version| world.knowledge.classify_log_line(version, line));
@@ -206,7 +205,7 @@ mod tests {
         let leader = "m1".parse().unwrap();
         let said = not_told(&leader, &listed, &[&old, &new, &other]).unwrap();
         assert!(
-            said.starts_with("m2 does not answer m1, which leads, on its peer URL (http://10.0.0.12:2380): "),
+            said.starts_with("m2 does not respond to the leader m1 on its peer URL (http://10.0.0.12:2380): "),
             "{said}"
         );
         assert!(said.ends_with("(timeout)") && said.contains("5ac283d7"), "{said}");

@@ -1,4 +1,5 @@
-//! Looks: what the gates are judged on. Only etcd's own answers, and, for members in hand, what their process is.
+//! Takes the observations on which gates are evaluated. They consist of etcd's own responses, plus the process state of
+//! the members being changed.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -14,17 +15,17 @@ use crate::runtime::{Digest, MemberNow, Started};
 use crate::spec::model::Toggle;
 use crate::units::{MemberName, RaftIndex, Sha256, Version};
 
-/// The bound of one member's answers in one look.
+/// The timeout for one member's responses in one observation.
 const LOOK_DEADLINE: Duration = Duration::from_secs(3);
 
-/// How often a host is asked whether a process that does not answer is still there.
+/// How often a host is asked whether an unresponsive process is still running.
 const PROCESS_EVERY: Duration = Duration::from_millis(300);
 
-/// For so long after its last answer a look is as good as a new one: a decision is not older than an answer over the network may
-/// be anyway.
+/// An observation can be reused for this long after its last response. A network response could be that old anyway.
 const FRESH: Duration = Duration::from_millis(150);
 
-/// When the last look was taken, by both clocks: one stands still while the controller sleeps.
+/// When the last observation was taken, by both clocks, because the monotonic clock stops while the controller is
+/// suspended.
 struct Taken<'a> {
     began: Stopwatch<'a>,
     ended: Stopwatch<'a>,
@@ -32,7 +33,8 @@ struct Taken<'a> {
 }
 
 impl Taken<'_> {
-    /// A look that took longer than it may is one during which the controller stood still.
+    /// Returns whether the observation can be reused. If it took longer than its timeout, the controller was suspended
+    /// during it.
     fn is_fresh(&self) -> bool {
         let younger = |at: Stopwatch<'_>, bound: Duration| {
             at.elapsed() < bound && at.wall_elapsed().is_some_and(|age| age < bound)
@@ -41,7 +43,7 @@ impl Taken<'_> {
     }
 }
 
-/// Whose host is being asked for a process right now, and within what time it answers or is given up.
+/// The member whose host is currently being asked about a process, and the timeout of that request.
 #[derive(Clone, Default)]
 pub struct Silent(Arc<Mutex<Option<(MemberName, Duration)>>>);
 
@@ -55,18 +57,18 @@ impl Silent {
     }
 }
 
-/// Takes looks, and remembers between them what need not be asked again.
+/// Takes observations, and caches what does not need to be queried again.
 pub struct Looks<'a> {
     world: &'a Environment<'a>,
     versions: BTreeMap<MemberName, Version>,
     health: BTreeMap<MemberName, Option<String>>,
     running: BTreeMap<MemberName, Sha256>,
-    /// Digests of the files that members are started from, where we put them there ourselves.
+    /// The digests of the binaries that this run has installed.
     files: BTreeMap<MemberName, Sha256>,
     asked: BTreeMap<MemberName, Stopwatch<'a>>,
     silent: Silent,
     last: Look,
-    /// `None` once something was done since.
+    /// `None` if an effect has happened since the last observation.
     taken: Option<Taken<'a>>,
 }
 
@@ -85,8 +87,8 @@ impl<'a> Looks<'a> {
         }
     }
 
-    /// The last look, where nothing was done since and it is fresh; else a new one. For gates that say nothing of
-    /// processes.
+    /// Returns the last observation if it is fresh and nothing has happened since, or takes a new one. Only for gates
+    /// that do not check processes.
     pub async fn fresh(&mut self, ask_health: bool) -> Look {
         match &self.taken {
             Some(taken) if taken.is_fresh() && (taken.asked_health || !ask_health) => self.last.clone(),
@@ -94,23 +96,23 @@ impl<'a> Looks<'a> {
         }
     }
 
-    /// Tells while a look lasts whom it waits for.
+    /// Returns a handle that shows which host an observation in progress is waiting for.
     pub fn silent(&self) -> Silent {
         self.silent.clone()
     }
 
-    /// How far a member was when last seen.
+    /// Returns a member's last observed raft index.
     pub fn raft_index(&self, member: &MemberName) -> Option<RaftIndex> {
         let facts = self.last.members.get(member)?.known()?;
         facts.raft_applied_index.or(facts.raft_index)
     }
 
-    /// The version that a member had when last seen.
+    /// Returns a member's last observed version.
     pub fn version(&self, member: &MemberName) -> Option<&Version> {
         self.last.members.get(member)?.known().map(|facts| &facts.server_version)
     }
 
-    /// A member was stopped or started: what was known of its process is no longer true.
+    /// Discards the cached process state of a member that was stopped or started.
     pub fn forget(&mut self, member: &MemberName) {
         self.running.remove(member);
         self.asked.remove(member);
@@ -118,13 +120,13 @@ impl<'a> Looks<'a> {
         self.taken = None;
     }
 
-    /// The file that a member is started from was made sure to have this digest.
+    /// Records the verified digest of the binary that a member is started from.
     pub fn note_file(&mut self, member: &MemberName, digest: Sha256) {
         self.files.insert(member.clone(), digest);
     }
 
-    /// It was started just now, and this is what its process is: it need not be asked again what it runs, where that is the
-    /// very file that was made sure of.
+    /// Records the process of a member that was just started. If it runs the verified binary, its digest need not be
+    /// queried again.
     pub fn note_started(&mut self, member: &MemberName, started: &Started) {
         let Some(digest) = self.files.get(member).copied() else { return };
         let Ok(world) = self.world.member(member) else { return };
@@ -133,7 +135,7 @@ impl<'a> Looks<'a> {
         }
     }
 
-    /// One fresh look at all members.
+    /// Takes a new observation of all members.
     pub async fn look(&mut self, gates: &[Gate], ask_health: bool) -> Look {
         let began = self.world.clock.stopwatch();
         let options = QuickOptions {
@@ -156,7 +158,7 @@ impl<'a> Looks<'a> {
         look
     }
 
-    /// A look without health takes over what health was last said to be.
+    /// Updates the cache. An observation without a health check inherits the last reported health.
     fn remember(
         &mut self,
         name: &MemberName,
@@ -179,7 +181,7 @@ impl<'a> Looks<'a> {
         }
     }
 
-    /// The process of each member that a gate is about and that is not known yet, or does not answer.
+    /// Checks the process of each member that a gate is about, if its binary is not known yet or it does not respond.
     async fn look_at_processes(&mut self, gates: &[Gate], look: &mut Look) {
         for gate in gates {
             let Gate::RunsVersion { member, .. } = gate else { continue };
@@ -208,15 +210,15 @@ impl<'a> Looks<'a> {
         }
     }
 
-    /// What a process runs. To read all of its program costs a tenth of a second: where it runs the very file that we
-    /// made sure of, and that file was not replaced since it started, its digest is known.
+    /// Returns the digest of a member's running binary. Hashing it takes about 100 ms, so that is skipped if the
+    /// process runs the verified file and the file has not been replaced since it started.
     async fn running_digest(&self, member: &MemberName, world: &MemberHandle<'_>) -> Process {
         let known = self.files.get(member).copied();
         let wanted = if known.is_some() { Digest::Skip } else { Digest::Compute };
         let now = match world.runtime.is_running(wanted).await {
             Ok(MemberNow::Running(now)) => now,
             Ok(MemberNow::Stopped { .. }) => return Process::Gone,
-            // The host does not answer: whether the process is there is not known.
+            // The host does not respond, so the process state is unknown.
             Err(_) => return Process::NotKnown,
         };
         if let Some(digest) = known
@@ -236,7 +238,7 @@ impl<'a> Looks<'a> {
     }
 }
 
-/// What is known of a process.
+/// The known state of a process.
 enum Process {
     Runs(Sha256),
     Gone,

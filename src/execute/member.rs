@@ -1,4 +1,5 @@
-//! What is done to one member in its turn: keep, hand over, stop, copy, swap, start.
+//! The operations on one member: save its binary, transfer leadership, stop it, copy its data, swap the binary and
+//! start it.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -21,19 +22,19 @@ use crate::runtime::{
 };
 use crate::units::{Bytes, MemberId, MemberName, Span, Version};
 
-/// For leadership to move, once it was asked for.
+/// The timeout for a leadership transfer.
 pub const HAND_OVER_BOUND: Duration = Duration::from_secs(10);
 
-/// The slowest disk that a copy is waited for, in bytes a second, and the least bound.
+/// The slowest copy rate that is waited for, in bytes per second, and the minimum copy timeout.
 const SLOW_COPY: u64 = 5 * 1024 * 1024;
 const LEAST_COPY_BOUND: Duration = Duration::from_secs(60);
 
-/// The bound of a copy of so many bytes on one disk.
+/// Returns the timeout for copying this many bytes on one disk.
 pub fn copy_bound(size: Bytes) -> Duration {
     LEAST_COPY_BOUND.saturating_add(Duration::from_secs(size.0 / SLOW_COPY))
 }
 
-/// Keeps the old binaries and lays the new ones beside them, on all members at once.
+/// Saves the old binaries and stages the new ones next to them, on all members in parallel.
 pub(super) async fn prepare(performer: &mut Performer<'_>, step: &Step) -> Result<EffectResult, ExecuteError> {
     let Action::Prepare { members } = &step.action else {
         return Err(ExecuteError::WrongStep { step: step.id });
@@ -41,7 +42,7 @@ pub(super) async fn prepare(performer: &mut Performer<'_>, step: &Step) -> Resul
     let changes: Vec<Change<'_>> =
         performer.plan.steps().filter_map(Change::of).filter(|change| members.contains(change.member)).collect();
     let shared: &Performer<'_> = performer;
-    let asked = ("binaries to be kept, and laid ready", COPY_DEADLINE);
+    let asked = ("binaries to be saved and staged", COPY_DEADLINE);
     let asked = Outstanding::new((shared.events, step.id), asked, changes.iter().map(|change| change.member));
     let each =
         changes.into_iter().map(async |change| (change, asked.of(change.member, prepare_one(shared, change)).await));
@@ -51,7 +52,7 @@ pub(super) async fn prepare(performer: &mut Performer<'_>, step: &Step) -> Resul
         let (path, swap) = prepared?;
         if let Some(package) = swap.as_ref().and_then(|swap| swap.package.as_ref()) {
             performer.notice(format!(
-                "{} on {} belongs to the package {package}: its next update would put its own binary there",
+                "{} on {} belongs to the package {package}, whose next update will overwrite it",
                 change.binary.path, change.member
             ));
         }
@@ -64,7 +65,7 @@ pub(super) async fn prepare(performer: &mut Performer<'_>, step: &Step) -> Resul
     Ok(done(Detail::Prepared { kept }))
 }
 
-/// A binary that a step of the plan changes.
+/// A binary that a plan step changes.
 #[derive(Clone, Copy)]
 struct Change<'p> {
     member: &'p MemberName,
@@ -116,7 +117,7 @@ async fn prepare_one(
             return Ok((kept, Some(prepared)));
         }
     }
-    // The file was replaced under a running member: the old binary is only left in the process.
+    // The file was replaced while the member was running, so only the process still has the old binary.
     let source = running_file(performer, change.member).await?;
     let kept = member.runtime.installer().keep_binary(&source, old, &store, change.from).await?;
     Ok((kept.path, None))
@@ -130,7 +131,7 @@ async fn running_file(performer: &Performer<'_>, name: &MemberName) -> Result<St
     }
 }
 
-/// Moves leadership away, where the version can and the member leads at this moment.
+/// Transfers leadership away from the member, if it is the leader and its version supports that.
 pub(super) async fn hand_over(
     performer: &Performer<'_>,
     action: &MemberAction,
@@ -140,9 +141,11 @@ pub(super) async fn hand_over(
     if how != HandOver::MoveLeader {
         let leads = looks.fresh(false).await.leader() == Some(&action.member);
         return Ok(skipped(match how {
-            _ if !leads => "it does not lead",
-            HandOver::AtStop => "it hands over by itself when it is stopped",
-            HandOver::None | HandOver::MoveLeader => "this version cannot hand leadership over: an election follows",
+            _ if !leads => "it is not the leader",
+            HandOver::AtStop => "it transfers leadership by itself when it is stopped",
+            HandOver::None | HandOver::MoveLeader => {
+                "this version cannot transfer leadership, so an election will follow"
+            }
         }));
     }
     let begun = performer.world.clock.stopwatch();
@@ -160,8 +163,8 @@ pub(super) async fn hand_over(
             (Some(leader), Some(heir)) if *leader != action.member => {
                 return Ok(done(Detail::HandedOver { to: heir.clone() }));
             }
-            (Some(leader), None) if *leader != action.member => return Ok(skipped("it does not lead")),
-            // Asked, and it leads still; or nobody is seen to lead, which may be this member itself.
+            (Some(leader), None) if *leader != action.member => return Ok(skipped("it is not the leader")),
+            // Either the transfer is still pending, or no leader is visible and it may be this member.
             _ => {}
         }
         performer.world.clock.sleep(pause).await;
@@ -175,7 +178,7 @@ pub(super) async fn hand_over(
     })
 }
 
-/// A member that can take over: healthy, a voter, near enough to the leader.
+/// Picks the transferee: a healthy voter that is close enough to the leader.
 fn heir(action: &MemberAction, look: &Look, looks: &Looks<'_>) -> Result<(MemberName, MemberId), ExecuteError> {
     let leader_index = looks.raft_index(&action.member).unwrap_or_default();
     let able = look.members.iter().find_map(|(name, seen)| {
@@ -188,7 +191,7 @@ fn heir(action: &MemberAction, look: &Look, looks: &Looks<'_>) -> Result<(Member
     able.ok_or_else(|| ExecuteError::NoHeir { member: action.member.clone() })
 }
 
-/// Stops it with SIGTERM. Our own connections to it are closed first.
+/// Stops a member with SIGTERM, after closing quorate's own connections to it.
 pub(super) async fn stop_member(
     performer: &mut Performer<'_>,
     action: &MemberAction,
@@ -199,7 +202,7 @@ pub(super) async fn stop_member(
     looks.fresh(false).await;
     if let Some(runs) = looks.version(&action.member) {
         if *runs == action.to && !action.keeps_its_binary() && runs_what_is_declared(member, action).await? {
-            let why = format!("{} runs {} already, from the file that is declared", action.member, action.to);
+            let why = format!("{} already runs {} from the declared binary", action.member, action.to);
             return Ok(EffectResult::AlreadyDone { why });
         }
         if let Some(refused) = runs_another(action, runs) {
@@ -219,19 +222,19 @@ pub(super) async fn stop_member(
     match stopped? {
         StopOutcome::Stopped { took, exit } => {
             if let Some(exit) = exit.filter(|exit| !exit.is_clean()) {
-                performer.notice(format!("{} ended with {exit} when it was asked to stop", action.member));
+                performer.notice(format!("{} did not exit cleanly when it was asked to stop: {exit}", action.member));
             }
             Ok(done(Detail::Stopped { took_ms: u64::try_from(took.as_millis()).unwrap_or(u64::MAX) }))
         }
-        StopOutcome::AlreadyStopped { .. } => Ok(skipped("it did not run")),
+        StopOutcome::AlreadyStopped { .. } => Ok(skipped("it was not running")),
         StopOutcome::StillAlive { pid, waited, suspended } => {
             Err(ExecuteError::WouldNotStop { member: action.member.clone(), pid, waited, suspended })
         }
     }
 }
 
-/// One that this run has taken to its new version runs another by now, as where a configuration tool goes by an older file: with the next
-/// one done, there might be no way back.
+/// Refuses to stop the next member if one that this run has already changed now runs another version, for example
+/// because a configuration management tool reverted it. Continuing might make a rollback impossible.
 fn changed_meanwhile<'v>(
     taken: &BTreeMap<MemberName, Version>,
     next: &MemberName,
@@ -243,30 +246,32 @@ fn changed_meanwhile<'v>(
         (runs != to).then_some((member, to, runs))
     })?;
     Some(EffectResult::Refused {
-        reason: format!("{}, so {next} is not stopped", runs_older(member, runs)),
+        reason: format!("{}, so {next} was not stopped", runs_older(member, runs)),
         todo: vec![format!(
-            "see who did it (puppet, chef, a package, a colleague), and have it take {to} instead; then go on"
+            "find out what changed it (Puppet, Chef, a package or a colleague), make that install {to} instead, and \
+             then continue"
         )],
     })
 }
 
-/// A member whose binary somebody else exchanged since the plan was made is not stopped as if it ran what was planned: its
-/// old binary may not be kept, and the new one may not be the next rung for it.
+/// Refuses to stop a member whose binary was replaced since the plan was made. Its old binary may not have been saved,
+/// and the planned version may no longer be the next rung for it.
 pub fn runs_another(action: &MemberAction, runs: &Version) -> Option<EffectResult> {
     let MemberAction { member, from, to, .. } = action;
     (runs != from && runs != to).then(|| EffectResult::Refused {
         reason: format!(
-            "{member} runs {runs} now, and the plan takes it from {from} to {to}: somebody else has put another binary \
-             in its place, so it is not stopped"
+            "{member} was not stopped because its binary was replaced outside this run: it now runs {runs}, but the \
+             plan changes it from {from} to {to}"
         ),
         todo: vec![format!(
-            "see who did it, and why; `quorate plan` says what is possible from what {member} runs now"
+            "find out who replaced it and why, then run `quorate plan` to see the options for the version that \
+             {member} now runs"
         )],
     })
 }
 
-/// Whether somebody else, or a reboot, has done it since the plan was made: the process is of the new binary, and so is the
-/// file that it is started from.
+/// Returns whether both the process and its file on disk are already the new binary, because another party or a reboot
+/// has completed the change since the plan was made.
 async fn runs_what_is_declared(member: &MemberHandle<'_>, action: &MemberAction) -> Result<bool, ExecuteError> {
     let MemberNow::Running(now) = member.runtime.is_running(Digest::Compute).await? else {
         return Ok(false);
@@ -275,7 +280,7 @@ async fn runs_what_is_declared(member: &MemberHandle<'_>, action: &MemberAction)
     Ok(is_its_file && now.exe_sha256 == Some(action.binary.new_sha256))
 }
 
-/// The rollback point.
+/// Copies the member's data directory as its rollback point.
 pub(super) async fn copy_data(
     performer: &mut Performer<'_>,
     step: StepId,
@@ -305,7 +310,7 @@ pub(super) async fn copy_data(
     Ok(done(detail))
 }
 
-/// The new binary in place of the old one: one rename.
+/// Replaces the old binary with the new one in a single rename.
 pub(super) async fn swap(
     performer: &mut Performer<'_>,
     action: &MemberAction,
@@ -326,11 +331,11 @@ pub(super) async fn swap(
         SwapState::Swapped => {
             Ok(done(Detail::Swapped { path: action.binary.path.clone(), version: action.to.clone() }))
         }
-        SwapState::Already => Ok(skipped("the new binary is in place already")),
+        SwapState::Already => Ok(skipped("the new binary is already in place")),
     }
 }
 
-/// Starts it, and notices at once if it dies.
+/// Starts a member, and detects an immediate crash.
 pub(super) async fn start_member(
     performer: &Performer<'_>,
     action: &MemberAction,
@@ -342,11 +347,11 @@ pub(super) async fn start_member(
     let watch = member.runtime.start_watch(timeout.duration());
     match member.runtime.start(watch).await? {
         StartOutcome::Running(started) => {
-            // No wait brings such a process to what lies at its path now.
+            // Waiting will not make this process run the binary that is now at its path.
             if started.exe_replaced {
                 let reason = format!(
-                    "{} runs already (pid {}), from a file that was replaced since: its host was rebooted, or somebody \
-                     started it, before the new binary was in place",
+                    "{} is already running (pid {}) from a binary that has since been replaced: its host was \
+                     rebooted, or it was started outside this run, before the new binary was in place",
                     action.member, started.pid
                 );
                 return Ok(EffectResult::Failed { reason, log: Vec::new(), todo: Vec::new(), cause: None });
@@ -358,12 +363,12 @@ pub(super) async fn start_member(
     }
 }
 
-/// How a member died, in one sentence.
+/// Describes in one sentence how a member died.
 pub fn obituary(member: &MemberName, death: &Death) -> String {
     let exit = death.exit.map_or_else(
-        // It may have waited for what never came.
-        || "did not come up".to_owned(),
-        |exit| format!("ended with {exit} right after its start"),
+        // It may have been waiting for something that never happened.
+        || "did not start".to_owned(),
+        |exit| format!("exited right after it started: {exit}"),
     );
     let unit = death.unit.as_ref().map_or_else(String::new, |unit| match unit.result.as_str() {
         "success" => format!(" (systemd: {}, {})", unit.active, unit.sub),
@@ -377,7 +382,7 @@ pub fn obituary(member: &MemberName, death: &Death) -> String {
 mod tests {
     use super::*;
 
-    /// As where a configuration tool has put the old binary back, and restarted the member.
+    /// Simulates a configuration management tool that restored the old binary and restarted the member.
     #[test]
     fn a_member_that_was_done_and_runs_another_version_holds_the_next_one() {
         let name = |text: &str| text.parse::<MemberName>().unwrap();
@@ -385,10 +390,10 @@ mod tests {
         let taken = BTreeMap::from([(name("m2"), new.clone())]);
         let held = |version: Option<&Version>| changed_meanwhile(&taken, &name("m1"), |_| version);
         assert!(held(Some(&new)).is_none());
-        assert!(held(None).is_none(), "whoever does not answer is another matter");
+        assert!(held(None).is_none(), "an unresponsive member is handled elsewhere");
         let Some(EffectResult::Refused { reason, .. }) = held(Some(&old)) else { panic!() };
-        assert_eq!(reason, format!("{}, so m1 is not stopped", runs_older(&name("m2"), &old)));
-        // The one in hand may well run what it ran.
+        assert_eq!(reason, format!("{}, so m1 was not stopped", runs_older(&name("m2"), &old)));
+        // The current member may still run its old version.
         assert!(changed_meanwhile(&taken, &name("m2"), |_| Some(&old)).is_none());
     }
 }

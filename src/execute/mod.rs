@@ -1,9 +1,9 @@
-//! Execute: performs a plan, step by step. It decides nothing, except to stop, and to roll a member back as the plan
-//! says.
+//! Executes a plan step by step. The executor makes no decisions, except to stop, or to roll back a member as the plan
+//! specifies.
 //!
-//! [`engine::Engine`] is a state machine without I/O: (plan, journal so far) -> the next directive. The journal's
-//! entries are its only input, so every start is a resume. A thin driver performs the directive: it writes the intent,
-//! acts, judges gates on fresh observations, writes what came of it, and tells the view.
+//! [`engine::Engine`] is a state machine without I/O that maps the plan and the journal so far to the next directive.
+//! Journal entries are its only input, so starting and resuming are the same. A thin driver performs each directive: it
+//! journals the intent, acts, evaluates gates on fresh observations, journals the outcome, and reports to the view.
 
 pub mod availability;
 mod by_hand;

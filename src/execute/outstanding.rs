@@ -1,4 +1,5 @@
-//! Outstanding: whose answers a step still waits for, told as they come. A person at a terminal sees whom to look after.
+//! Tracks which members a step is still waiting for, and reports progress as they respond, so that the user can see
+//! which one is slow.
 
 use std::collections::BTreeSet;
 use std::future::Future;
@@ -9,13 +10,13 @@ use crate::execute::event::Event;
 use crate::plan::model::StepId;
 use crate::units::MemberName;
 
-/// Members that are asked at the same time.
+/// The members that were queried in parallel and have not responded yet.
 pub struct Outstanding<'a> {
     events: &'a (dyn Fn(Event) + Send + Sync),
     step: StepId,
-    /// What is waited for of each, as in "the hash of its data".
+    /// What is expected from each member, such as "the hash of its data".
     what: &'static str,
-    /// Each answer within this time.
+    /// The timeout for each response.
     bound: Duration,
     left: Mutex<BTreeSet<MemberName>>,
 }
@@ -32,7 +33,7 @@ impl<'a> Outstanding<'a> {
         outstanding
     }
 
-    /// The answer of one of them.
+    /// Awaits one member's response.
     pub async fn of<T>(&self, member: &MemberName, answer: impl Future<Output = T>) -> T {
         let answer = answer.await;
         let mut left = self.left.lock().unwrap_or_else(PoisonError::into_inner);
@@ -46,7 +47,7 @@ impl<'a> Outstanding<'a> {
             return;
         }
         let names: Vec<&str> = left.iter().map(MemberName::as_str).collect();
-        let what = format!("waits for {} ({})", self.what, names.join(", "));
+        let what = format!("waiting for {} ({})", self.what, names.join(", "));
         (self.events)(Event::takes_time(self.step, what, Some(self.bound)));
     }
 }
@@ -66,7 +67,7 @@ mod tests {
         let asked = Outstanding::new((&events, StepId(3)), ("the hash", Duration::from_secs(2)), &members);
         assert_eq!(asked.of(&members[0], async { 7 }).await, 7);
         asked.of(&members[1], async {}).await;
-        let line = |who: &str| (format!("waits for the hash ({who})"), Some(2_000));
+        let line = |who: &str| (format!("waiting for the hash ({who})"), Some(2_000));
         assert_eq!(*told.lock().unwrap(), [line("m1, m2"), line("m2")]);
     }
 }

@@ -1,4 +1,4 @@
-//! A member that did not come up gets back the binary and the files that it had.
+//! Rolls back a member that failed to start, by restoring its previous binary and configuration files.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ use crate::plan::model::{MemberAction, Operation};
 use crate::runtime::{Digest, MemberNow, Room, StopOutcome, SwapBack};
 use crate::units::{Hinted, MemberName};
 
-/// The old binary again, running: whatever the failed attempt left.
+/// Restores the old binary and starts it, whatever state the failed attempt left.
 pub async fn put_back(
     performer: &mut Performer<'_>,
     action: &MemberAction,
@@ -32,24 +32,24 @@ pub async fn put_back(
     if let MemberNow::Running(now) = member.runtime.is_running(Digest::Compute).await?
         && now.exe_sha256 == Some(old)
     {
-        // Started by a reboot in the moment before the swap: its file is the new one already.
-        // It serves: what keeps the file from its place is told, and is no failure of this.
+        // A reboot just before the swap started the old binary, but the file on disk is already the new one. The member
+        // is serving, so a failure to restore the file is reported but does not fail the rollback.
         match put_binary_back(performer, action, looks).await {
             Ok(()) | Err(ExecuteError::OldBinaryGone { .. }) => {}
             Err(error) => performer.notice(format!(
-                "{} runs its old binary, and what it is started from next could not be put back: {error}",
+                "{} runs its old binary, but the binary on disk for its next start could not be restored: {error}",
                 action.member,
                 error = error.with_inline_hints()
             )),
         }
         bring_along(performer, &action.member).await;
-        return Ok(skipped("it runs its old binary"));
+        return Ok(skipped("it already runs its old binary"));
     }
     if let Some(refused) = runs.and_then(|runs| runs_another(action, &runs)) {
         return Ok(refused);
     }
     stop_to_put_back(performer, &action.member).await?;
-    // Asked only now: without this member the cluster version cannot move any more.
+    // Check only after the stop, because the cluster version cannot change while this member is down.
     if let Some(error) = refuses_old(performer, action, looks).await {
         let ready = performer.world.cluster.rollout.ready_timeout;
         start_member(performer, action, ready, looks).await?;
@@ -74,18 +74,18 @@ pub async fn put_back(
     start_member(performer, action, ready, looks).await
 }
 
-/// Somebody else started the member: what systemd had stopped with it is down still.
+/// Starts the services that systemd stopped along with the member, when the member was restarted outside this run.
 async fn bring_along(performer: &Performer<'_>, name: &MemberName) {
     let Ok(member) = performer.world.member(name) else { return };
     if let Err(error) = member.runtime.start_dependents().await {
         performer.notice(format!(
-            "services that were stopped with {name} may be down still: {error}",
+            "services that were stopped with {name} may still be down: {error}",
             error = error.with_inline_hints()
         ));
     }
 }
 
-/// Whatever room its disk has: it is to come up with what it had.
+/// Stops a member for a rollback. Disk space is not checked, because the member only restarts with what it had before.
 async fn stop_to_put_back(performer: &Performer<'_>, name: &MemberName) -> Result<(), ExecuteError> {
     let member = performer.world.member(name)?;
     let away = member.let_go().await;
@@ -100,7 +100,7 @@ async fn stop_to_put_back(performer: &Performer<'_>, name: &MemberName) -> Resul
     }
 }
 
-/// A member that was restarted for other options alone: started again with those that it had.
+/// Rolls back a restart that changed only options, by starting the member with its old options.
 async fn with_old_settings(
     performer: &mut Performer<'_>,
     action: &MemberAction,
@@ -134,13 +134,13 @@ fn unknown_old_argument<'a>(performer: &Performer<'a>, action: &MemberAction) ->
     Ok(rejected.map(|option| option.name.as_str()))
 }
 
-/// For a leader to answer again before it is given up: connections that were cut are made anew, and an election ends.
+/// How long to wait for a leader to respond again. It allows for reconnecting and for an election to finish.
 const LEADER_PATIENCE: Duration = Duration::from_secs(10);
 
-/// Between two looks at who leads.
+/// The interval between polls for the leader.
 const LEADER_PAUSE: Duration = Duration::from_millis(200);
 
-/// Why the old binary would not stay up, or could not be relied on to.
+/// Returns an error if the old binary would exit, or if that cannot be ruled out.
 async fn refuses_old(performer: &Performer<'_>, action: &MemberAction, looks: &mut Looks<'_>) -> Option<ExecuteError> {
     let begun = performer.world.clock.stopwatch();
     loop {
@@ -153,7 +153,8 @@ async fn refuses_old(performer: &Performer<'_>, action: &MemberAction, looks: &m
     }
 }
 
-/// Of a step that was to re-add it: it goes on with what it ran, if the cluster still has it as it was.
+/// Undoes a step that was going to re-add the member. It restarts on its previous binary, if it is still in the cluster
+/// under its old identity.
 async fn go_on(
     performer: &mut Performer<'_>,
     action: &MemberAction,
@@ -169,7 +170,7 @@ async fn go_on(
     Ok(started)
 }
 
-/// The binary that it had, in its place; what the failed attempt made ready goes.
+/// Restores the member's old binary, and discards what the failed attempt prepared.
 pub(super) async fn put_binary_back(
     performer: &mut Performer<'_>,
     action: &MemberAction,
@@ -193,8 +194,8 @@ pub(super) async fn put_binary_back(
         old,
         new: action.binary.new_sha256,
     };
-    // Up: the files first. Down: the binary. So what is cut off between the two is the newer binary with the older files,
-    // which the next look knows what to do about.
+    // After an upgrade, restore the files first. After a downgrade, restore the binary first. An interruption then
+    // always leaves the newer binary with the older files, which the next plan can handle.
     let files_first = action.from <= action.to;
     if files_first {
         settings::put_back(performer, action).await?;

@@ -20,35 +20,35 @@ use crate::plan::steps::raft_snapshots::{MOST_NO_OPS, until_next};
 use crate::spec::model::Cluster;
 use crate::units::{Bytes, MemberName, RaftIndex};
 
-/// So many are sent between two looks at the members.
+/// The number of no-ops that are sent between two checks of the members.
 const BATCH: u64 = 1_000;
 
-/// No more are sent while a member is this far behind the others: one that falls behind by more than 5,000 would be sent the
+/// Sending pauses while a member lags by this many entries. A member that lags by more than 5,000 would be sent the
 /// whole database.
 const FARTHEST_BEHIND: u64 = 2_000;
 
-/// A batch that fails is sent again, by another member, so often; and a look at the members is taken again.
+/// How often a failed batch is retried through another member, or a failed check of the members is repeated.
 const MOST_FAILURES: u32 = 10;
-/// Between two words about something that lasts.
+/// The interval between progress reports.
 const TELL_EVERY: Duration = Duration::from_secs(2);
-/// Between two looks at whether a raft snapshot was taken.
+/// The interval between checks for a new raft snapshot.
 const PAUSE: Duration = Duration::from_millis(500);
 
-/// Not fewer than this at a time.
+/// The minimum batch size.
 const LEAST_BATCH: u64 = 100;
 
-/// For the file to be written once its moment has come: it holds the whole v2 store.
+/// The timeout for writing a snapshot file once it is due. The file contains the whole v2 store.
 const WRITE_BOUND: Duration = Duration::from_secs(120);
 
 /// Reading more of a member's WAL than this would take longer than the no-ops.
 const MAX_WAL_READ: Bytes = Bytes::mebi(2048);
 
-/// One member, as far as it has come.
+/// One member's progress.
 struct Progress {
     name: MemberName,
     applied: RaftIndex,
     newest: Option<RaftIndex>,
-    /// Entries until it takes its next raft snapshot.
+    /// The number of entries until its next raft snapshot.
     needed: u64,
     v2_key: Option<String>,
 }
@@ -78,7 +78,7 @@ pub async fn take(performer: &Performer<'_>, step: &Step) -> Result<EffectResult
         });
     };
     loop {
-        let no_answer = || waits("an answer of each member: one of them is slow, or hangs".to_owned());
+        let no_answer = || waits("all members to respond; one of them is slow or hanging".to_owned());
         let members = match performer.world.clock.report_while(TELL_EVERY, look(performer, wanted), no_answer).await {
             Ok(members) => members,
             Err(error) => {
@@ -112,7 +112,7 @@ pub async fn take(performer: &Performer<'_>, step: &Step) -> Result<EffectResult
         if pending.is_empty() {
             let holders: Vec<String> = members
                 .iter()
-                .filter_map(|one| Some(format!("{} ({}, for one)", one.name, one.v2_key.as_ref()?)))
+                .filter_map(|one| Some(format!("{} (such as {})", one.name, one.v2_key.as_ref()?)))
                 .collect();
             if !holders.is_empty() && wanted.v2_keys == V2KeysInSnapshot::Refused {
                 return Ok(holds_v2_keys(&holders, &performer.plan.declared));
@@ -125,7 +125,7 @@ pub async fn take(performer: &Performer<'_>, step: &Step) -> Result<EffectResult
         if needed > MOST_NO_OPS + 1 {
             return Ok(EffectResult::Refused {
                 reason: format!("clearing the WAL of {} would take {needed} raft no-ops", names.join(", ")),
-                todo: vec!["set snapshot-count to 10000 and apply that first; nothing was stopped".to_owned()],
+                todo: vec!["set snapshot-count to 10000 and apply that first; no member was stopped".to_owned()],
             });
         }
         let progress =
@@ -141,17 +141,17 @@ pub async fn take(performer: &Performer<'_>, step: &Step) -> Result<EffectResult
             continue;
         }
         if needed == 0 {
-            // Its moment has come; the file is being written, or nothing is.
+            // The snapshot is due. Either its file is being written, or the member is stuck.
             let since = *due_since.get_or_insert_with(|| performer.world.clock.stopwatch());
             if since.elapsed() > WRITE_BOUND {
-                let why = format!("{WRITE_BOUND:?} after its log had grown by its snapshot-count");
+                let why = format!("{WRITE_BOUND:?} after its log grew by snapshot-count entries");
                 return Ok(not_taken(&names, start, &why));
             }
             performer.world.clock.sleep(PAUSE).await;
         } else {
             due_since = None;
         }
-        // One whose snapshot is due looks whether it is when it applies an entry.
+        // A member checks whether a snapshot is due only when it applies an entry.
         let batch = needed.clamp(LEAST_BATCH, BATCH);
         let (acknowledged, error) = performer
             .world
@@ -173,7 +173,7 @@ pub async fn take(performer: &Performer<'_>, step: &Step) -> Result<EffectResult
     }
 }
 
-/// The members whose snapshot and WAL are proven to hold nothing that the new version rejects.
+/// Returns the members whose snapshot and WAL are verified to contain nothing that the new version rejects.
 async fn clean_members(
     performer: &Performer<'_>,
     members: &[Progress],
@@ -197,44 +197,45 @@ fn not_taken(names: &[&str], start: RaftIndex, when: &str) -> EffectResult {
         reason: format!("{}: no raft snapshot at index {start} or later {when}", names.join(", ")),
         log: Vec::new(),
         todo: vec![
-            "see in the log of that member why it takes none (disk, snapshot-count); nothing was stopped, and nothing \
-             of the data was changed"
+            "check that member's log for why it takes no snapshot (disk, snapshot-count); no member was stopped and \
+             no data was changed"
                 .to_owned(),
         ],
         cause: None,
     }
 }
 
-/// 3.6 would end at its start on what the snapshot holds. Asking the members does not tell: from 3.4 on they do not serve it.
+/// Reports v2 content in a snapshot, which would make 3.6 exit at startup. Querying the members does not reveal it,
+/// because from 3.4 they do not serve it.
 fn holds_v2_keys(names: &[String], cluster: &Cluster) -> EffectResult {
     let delete =
         advice::missing_to_delete_v2_keys(cluster).map(|missing| format!(", with {missing}")).unwrap_or_default();
     EffectResult::Failed {
         reason: format!(
-            "{}: keys, users or roles of the v2 API are in the v2 store still, though it is not served: the new version ends at its start \
-             when it finds them",
+            "{}: the v2 store still contains keys, users or roles, although the v2 API is not served; the new \
+             version exits at startup if it finds them",
             names.join(", ")
         ),
         log: Vec::new(),
         todo: vec![
-            format!("nothing was stopped. To read them, {}", advice::to_serve_v2_again(cluster)),
+            format!("no member was stopped. To read the keys, {}", advice::to_serve_v2_again(cluster)),
             format!(
-                "then save what you need, declare the new version again{delete}, and apply: the keys are backed up and \
-                 deleted"
+                "then save what you need, declare the new version again{delete}, and apply, which backs up and \
+                 deletes the keys"
             ),
         ],
         cause: None,
     }
 }
 
-/// How far all members of the step are, and their snapshots.
-async fn look(performer: &Performer<'_>, wanted: &RaftSnapshots) -> Result<Vec<Progress>, ExecuteError> {
+/// Returns the applied index and latest snapshot of each member of the step.
+async fn poll_progress(performer: &Performer<'_>, wanted: &RaftSnapshots) -> Result<Vec<Progress>, ExecuteError> {
     try_join_all(wanted.members.iter().map(async |(name, count)| {
         let member = performer.world.member(name)?;
         let newest = member.host.newest_raft_snapshot(member.site).await?;
         let status = member.client.status().await?;
         let applied = status.raft_applied_index.unwrap_or(status.raft_index);
-        // One that the member was sent is there before the member has it in its database.
+        // A snapshot received from the leader is on disk before the member has applied it to its database.
         let has = newest.filter(|snapshot| snapshot.index <= applied);
         let newest = has.as_ref().map(|snapshot| snapshot.index);
         Ok(Progress {
@@ -248,7 +249,8 @@ async fn look(performer: &Performer<'_>, wanted: &RaftSnapshots) -> Result<Vec<P
     .await
 }
 
-/// Through the members in turn, so that one which fails is not asked alone. How many were done, and one of the errors.
+/// Sends a batch of no-ops, rotating through the members so that one failing member does not block progress. Returns
+/// the number that succeeded, and one of the errors.
 async fn send(performer: &Performer<'_>, batch: u64, shift: u32) -> (u64, Option<EtcdError>) {
     let clients: Vec<_> = performer.world.clients().into_values().collect();
     let Some(client) = clients.get(shift as usize % clients.len().max(1)) else { return (0, None) };

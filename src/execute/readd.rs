@@ -1,6 +1,9 @@
-//! A member leaves the cluster and joins it again, empty, with an older binary: the way back where its data cannot go with it.
-//! Each part looks at what is there first and can be run again, whatever an earlier run left. Two rules keep the cluster whole:
-//! nobody is taken off the list unless all others are well, and no empty member is started under an id that has run before.
+//! Removes a member from the cluster and adds it again, empty and with an older binary. This is the rollback method
+//! when the old binary cannot read the member's data.
+//!
+//! Each part checks the current state first and can be repeated, whatever an earlier run left. Two rules keep the
+//! cluster safe: a member is removed only if all others are healthy, and an empty member is never started under an ID
+//! that has run before.
 
 use std::time::Duration;
 
@@ -19,15 +22,15 @@ use crate::plan::model::{Gate, MemberAction, MemberReplacement, Replacement};
 use crate::runtime::{DataPaths, InPlace, StartOutcome};
 use crate::units::{Hinted, MemberId, MemberName, Span};
 
-/// For a change of the list to be asked for, and to be seen on every other member: an election may come between.
+/// The timeout for a membership change to be requested and to show on every other member. It allows for an election.
 const LIST_BOUND: Duration = Duration::from_secs(60);
 
-/// Pause between two looks at the list.
+/// The interval between polls of the member list.
 const LIST_PAUSE: Duration = Duration::from_millis(100);
 
 const PEER_URLS: &str = "initial-advertise-peer-urls";
 
-/// What is re-added, taken apart.
+/// The parts of the plan that describe the member being re-added.
 struct Readding<'a> {
     note: &'a Replacement,
     name: &'a MemberName,
@@ -60,7 +63,7 @@ impl<'a> Readding<'a> {
         Ok(self.host(performer)?.host.look_at_data(self.paths(), self.id(performer)).await?)
     }
 
-    /// As each other member that answers lists it: under the id that it had, or at its peer URLs.
+    /// Returns each other responding member's entries for this member, matched by its old ID or its peer URLs.
     fn listed<'l>(&self, look: &'l Look) -> Vec<(&'l MemberName, Vec<&'l ListedMember>)> {
         let is_it = |listed: &&ListedMember| {
             listed.id == self.before.id || listed.peer_urls.iter().any(|url| self.before.peer_urls.contains(url))
@@ -69,7 +72,7 @@ impl<'a> Readding<'a> {
         others.map(|(name, facts)| (name, facts.members.iter().filter(is_it).collect())).collect()
     }
 
-    /// Who is asked to change the list: the leader, which need not pass it on.
+    /// Returns the client for membership changes. The leader is preferred, because it need not forward the request.
     fn peer<'w>(&self, performer: &Performer<'w>, look: &Look) -> Option<&'w dyn EtcdAdmin> {
         let leader = look.leader_of_others(self.name);
         let first = || look.answering().map(|(name, _)| name).find(|name| *name != self.name);
@@ -77,7 +80,7 @@ impl<'a> Readding<'a> {
     }
 }
 
-/// The note is written, then it is taken off the list, and is gone from the list of every other member.
+/// Writes the marker file, removes the member, and waits until no other member lists it.
 pub async fn leave(
     performer: &Performer<'_>,
     action: &MemberAction,
@@ -86,7 +89,8 @@ pub async fn leave(
     let readding = Readding::of(action)?;
     others_well(performer, &readding, looks).await?;
     mark(performer, &readding).await?;
-    // What lies there beside what was set aside has been started under the new id: that one has run as well.
+    // If there is data in addition to the directory that was set aside, the member has already run under its new ID
+    // too.
     let place = readding.in_place(performer).await?;
     let new_one_has_run = place.holds_data && place.set_aside;
     let has_run = |listed: &ListedMember| listed.id == readding.before.id || new_one_has_run;
@@ -94,7 +98,7 @@ pub async fn leave(
     let gone: Vec<MemberId> =
         ids(&readding, &first).into_iter().filter(|listed| has_run(listed)).map(|one| one.id).collect();
     let Some(&id) = gone.first() else {
-        return Ok(skipped("it is not in the list of members any more"));
+        return Ok(skipped("it has already been removed from the member list"));
     };
     let is_listed = |look: &Look| ids(&readding, look).iter().any(|listed| gone.contains(&listed.id));
     let begun = performer.world.clock.stopwatch();
@@ -106,7 +110,8 @@ pub async fn leave(
         }
         if let Some(client) = readding.peer(performer, &look) {
             for id in &gone {
-                // A leader that has just gone answers with an error, and does it all the same: the list tells.
+                // A leader that has just stepped down may return an error and still apply the change, so rely on the
+                // member list.
                 said = client.remove_member(*id).await.err().map(|error| error.advised().pack());
             }
         }
@@ -116,7 +121,7 @@ pub async fn leave(
     Ok(done(Detail::LeftCluster { id }))
 }
 
-/// Each of the others' entries for it, once.
+/// Returns the other members' distinct entries for this member.
 fn ids<'l>(readding: &Readding<'_>, look: &'l Look) -> Vec<&'l ListedMember> {
     let mut all: Vec<&ListedMember> = readding.listed(look).into_iter().flat_map(|(_, listed)| listed).collect();
     all.sort_unstable_by_key(|listed| listed.id);
@@ -124,7 +129,7 @@ fn ids<'l>(readding: &Readding<'_>, look: &'l Look) -> Vec<&'l ListedMember> {
     all
 }
 
-/// With the same peer URLs, as a new member; every other member lists it then.
+/// Adds the member again with the same peer URLs, and waits until every other member lists it.
 pub async fn join(
     performer: &Performer<'_>,
     action: &MemberAction,
@@ -144,7 +149,7 @@ pub async fn join(
                 return Ok(if asked {
                     done(Detail::JoinedCluster { id })
                 } else {
-                    skipped("it is in the list already")
+                    skipped("it is already in the member list")
                 });
             }
             [] => {
@@ -154,7 +159,7 @@ pub async fn join(
                         client.add_member(&readding.before.peer_urls).await.err().map(|error| error.advised().pack());
                 }
             }
-            // Some have not heard of it yet; or of its leaving.
+            // Some members have not applied the addition, or the removal, yet.
             _ => {}
         }
         if begun.elapsed() > LIST_BOUND {
@@ -164,17 +169,17 @@ pub async fn join(
     }
 }
 
-/// What it had goes aside. Under the id that it has now it has never run: whatever lies there is of another one.
+/// Moves the member's old data aside. It has never run under its new ID, so any existing data belongs to another ID.
 pub async fn set_aside(performer: &Performer<'_>, action: &MemberAction) -> Result<EffectResult, ExecuteError> {
     let readding = Readding::of(action)?;
     let host = readding.host(performer)?.host;
     match host.set_data_aside(readding.paths(), readding.id(performer)).await? {
         Some(aside) => Ok(done(Detail::Replaced { aside })),
-        None => Ok(skipped("there is nothing to set aside")),
+        None => Ok(skipped("there is no data to move aside")),
     }
 }
 
-/// Started as a member that joins; once it answers under its new id, the note goes.
+/// Starts the member so that it joins the cluster. The marker file is removed once it responds under its new ID.
 pub async fn start(
     performer: &Performer<'_>,
     action: &MemberAction,
@@ -184,7 +189,7 @@ pub async fn start(
     let readding = Readding::of(action)?;
     let member = readding.host(performer)?;
     let mut look = looks.look(&[], false).await;
-    let mut result = skipped("it runs, as a new member");
+    let mut result = skipped("it is already running as a new member");
     if !has_joined(&readding, &look) {
         looks.forget(&action.member);
         let more = arguments(&readding, &look, performer.world.knowledge);
@@ -221,7 +226,7 @@ fn runs_old(readding: &Readding<'_>, within: Span) -> Result<Gate, ExecuteError>
     Ok(Gate::RunsVersion { member: readding.name.clone(), version: readding.note.to.clone(), sha256, within })
 }
 
-/// It answers with the older version, under a new id that is in the list, and has told its name.
+/// Returns whether the member responds with the older version, under a new ID that is in the member list with its name.
 fn has_joined(readding: &Readding<'_>, look: &Look) -> bool {
     let facts = look.answering().find(|(name, _)| *name == readding.name).map(|(_, facts)| facts);
     facts.is_some_and(|facts| {
@@ -232,8 +237,8 @@ fn has_joined(readding: &Readding<'_>, look: &Look) -> bool {
     })
 }
 
-/// What says for one start that it joins. Its own name and peer URLs are in the list only once it has told them, and what is
-/// configured of them may be older than what the cluster goes by.
+/// Returns the one-time flags that make the member join. Its name and peer URLs are in the member list only once it has
+/// published them, and its configured values may be older than the cluster's.
 fn arguments(readding: &Readding<'_>, look: &Look, knowledge: &Knowledge) -> Vec<String> {
     let own = &readding.before.peer_urls;
     let others = look.answering().filter(|(name, _)| *name != readding.name).map(|(_, facts)| &facts.members);
@@ -249,7 +254,7 @@ fn arguments(readding: &Readding<'_>, look: &Look, knowledge: &Knowledge) -> Vec
     arguments
 }
 
-/// Whether the files that go back name its peer URL by an address: etcd ends where it is given both.
+/// Returns whether the restored files set the peer URL through an address option. etcd exits if it is given both forms.
 fn gets_an_address_back(place: &MemberReplacement, knowledge: &Knowledge) -> bool {
     let is_address =
         |flag: &&Flag| matches!(&flag.replacement, Some(knowledge::Replacement::Url(url)) if url.option == PEER_URLS);
@@ -266,8 +271,9 @@ async fn mark(performer: &Performer<'_>, readding: &Readding<'_>) -> Result<(), 
     Ok(())
 }
 
-/// All others are healthy, with a leader among them: without this member they are a cluster, and as soon as it is added again
-/// each of them is needed. And one of them runs the older minor: else nothing would keep the cluster version from moving.
+/// Waits until all other members are healthy and have a leader. They must form a cluster without this member, and all
+/// of them are needed once it is added again. One of them must also run the older minor version, or the cluster version
+/// would advance.
 async fn others_well(
     performer: &Performer<'_>,
     readding: &Readding<'_>,
@@ -295,7 +301,7 @@ async fn others_well(
     }
 }
 
-/// Whether another member keeps the cluster version where the older binary can join.
+/// Returns whether another member keeps the cluster version low enough for the older binary to join.
 pub fn is_held_back(note: &Replacement, member: &MemberName, look: &Look) -> bool {
     let minor = note.to.minor();
     let others = || look.answering().filter(|(name, _)| *name != member);
@@ -303,7 +309,8 @@ pub fn is_held_back(note: &Replacement, member: &MemberName, look: &Look) -> boo
         && look.cluster_version().is_none_or(|version| version <= minor)
 }
 
-/// All of it in one, where a new binary did not come up: the member is down, with its new binary in place.
+/// Runs the whole re-add procedure after a new binary failed to start. The member is down, with its new binary in
+/// place.
 pub async fn put_back(
     performer: &mut Performer<'_>,
     action: &MemberAction,
@@ -326,12 +333,13 @@ pub async fn put_back(
     }
 }
 
-/// Whether the new binary has written to the member's data: the database is what it makes before it touches the log.
+/// Returns whether the new binary has written to the member's data. It creates the database before it touches the log.
 pub async fn is_touched(performer: &Performer<'_>, action: &MemberAction) -> Result<bool, ExecuteError> {
     Ok(Readding::of(action)?.in_place(performer).await?.has_database)
 }
 
-/// A step back that failed: as long as the member is listed as it was, what it ran can go on with what it had.
+/// Returns whether a member whose rollback step failed is still listed under its old ID, and so can continue with its
+/// previous binary and data.
 pub async fn may_go_on(action: &MemberAction, looks: &mut Looks<'_>) -> Result<bool, ExecuteError> {
     let readding = Readding::of(action)?;
     let look = looks.look(&[], false).await;
@@ -339,7 +347,7 @@ pub async fn may_go_on(action: &MemberAction, looks: &mut Looks<'_>) -> Result<b
     Ok(!listed.is_empty() && listed.iter().all(|(_, entries)| entries.iter().any(|one| one.id == readding.before.id)))
 }
 
-/// The note goes where nothing was begun.
+/// Removes the marker file if the re-add never started.
 pub async fn forget(performer: &Performer<'_>, action: &MemberAction) -> Result<(), ExecuteError> {
     let readding = Readding::of(action)?;
     Ok(readding.host(performer)?.host.unmark_replacement(readding.paths()).await?)

@@ -1,5 +1,5 @@
-//! A whole cluster down at once, by a person's wish: stop all, replace the data of each, bring them up again. Each effect
-//! can be run again, whatever an earlier run left.
+//! Replaces the data of a whole cluster at the user's request: stops all members, replaces each member's data, and
+//! starts them again. Each effect can be repeated, whatever an earlier run left.
 
 use std::time::Duration;
 
@@ -18,7 +18,7 @@ use crate::plan::rules::PlanRule;
 use crate::runtime::{DataPaths, Digest, Laid, MemberNow, Room, START_WATCH, StopOutcome, Swap, SwapState};
 use crate::units::{Bytes, Hinted, MemberName, Span};
 
-/// Copies of the rollback points, on all hosts at once, while the members run.
+/// Stages copies of the rollback points on all hosts in parallel, while the members are running.
 pub async fn lay_all_ready(performer: &Performer<'_>, step: &Step) -> Result<EffectResult, ExecuteError> {
     let Action::ReadyData { id, members } = &step.action else {
         return Err(ExecuteError::WrongStep { step: step.id });
@@ -49,12 +49,12 @@ async fn lay_one_ready(
     Ok(Some(host.lay_ready(paths(replacement), id, point, bound, &progress).await?))
 }
 
-/// How long a leader is given to notice that its peers are gone: one that believes them connected tries for seven seconds to
-/// hand leadership over to one of them (`TransferLeadership`, 3.1 and later).
+/// How long the leader is given to notice that its peers are gone. If it still considers them connected, it tries for
+/// seven seconds to transfer leadership to one of them (`TransferLeadership`, 3.1 and later).
 const PEERS_MISSED: Duration = Duration::from_millis(300);
 
-/// The leader goes a moment after the others, which all go at once: were it asked together with them, it would try for
-/// seconds to hand leadership over to one of them. Where one does not stop, the others are started again: nothing was
+/// Stops the followers in parallel, and the leader a moment later. If it were stopped with them, it would try for
+/// seconds to transfer leadership. If any member does not stop, the others are restarted, because no data has been
 /// replaced yet.
 pub async fn stop_all(
     performer: &Performer<'_>,
@@ -120,27 +120,31 @@ async fn running(performer: &Performer<'_>, members: &[MemberName]) -> Result<us
     Ok(each.into_iter().filter(|runs| *runs).count())
 }
 
-pub const WHAT_MAY_BE_LOST: &str = "decide whether what clients wrote since may be lost";
+pub const WHAT_MAY_BE_LOST: &str = "decide whether it is acceptable to lose what clients have written since";
 
-/// What was cut off is finished, planned while members were down; and by now so many run that they may have acknowledged what clients
-/// wrote. Nobody was asked whether that is to be lost.
+/// Returns a reason to refuse if this plan finishes an interrupted replacement and was made without a quorum, but a
+/// quorum is running now. The members may have acknowledged writes since then, and the user has not agreed to lose
+/// them.
 pub fn came_up_since(plan: &Plan, running: usize) -> Option<String> {
     let replacement = plan.replacement().filter(|replacement| replacement.id.is_some())?;
     let quorum = replacement.members.len() / 2 + 1;
     let served_then = plan.basis.members.values().filter(|member| member.member_id.is_some()).count();
     let is_told = plan.warnings.iter().any(|note| note.is(PlanRule::WritesLost));
     (running >= quorum && served_then < quorum && !is_told).then(|| {
-        format!("{running} members run that were down when this was planned: they may have taken in writes since")
+        format!(
+            "{running} members that were down when the plan was made are now running, and may have accepted writes \
+             since"
+        )
     })
 }
 
 async fn stop_one(performer: &Performer<'_>, name: &MemberName, timeout: Span) -> Result<StopOutcome, ExecuteError> {
     let member = performer.world.member(name)?;
-    // On a disk that has filled up since the data was laid ready it would not come up again, with any data.
+    // If the disk has filled up since the data was staged, the member would not start again with any data.
     Ok(member.runtime.stop(timeout.duration(), Room::ForStart).await?)
 }
 
-/// What came of it, one sentence each.
+/// Restarts the stopped members, and returns one sentence about each.
 async fn start_again(performer: &Performer<'_>, stopped: &[&MemberName]) -> Vec<String> {
     let each = stopped.iter().map(async |name| {
         let started = match performer.world.member(name) {
@@ -148,16 +152,17 @@ async fn start_again(performer: &Performer<'_>, stopped: &[&MemberName]) -> Vec<
             Err(error) => Err(error),
         };
         match started {
-            Ok(_) => format!("{name} was started again"),
-            Err(error) => format!("{name} could not be started again: {error}", error = error.with_inline_hints()),
+            Ok(_) => format!("{name} was restarted"),
+            Err(error) => format!("{name} could not be restarted: {error}", error = error.with_inline_hints()),
         }
     });
     join_all(each).await
 }
 
-/// Members that are not to run when this note is written: it says that the first quorum has served, without those that its gates
-/// do not count. With one of that quorum, one that its host has started by itself may have elected somebody who lacks what the
-/// newest copy holds. Found here, the next run begins once more, with fresh copies.
+/// Returns the members that must not be running when this marker is written. The marker records that the first quorum
+/// has served without the members that its gates do not count. If a host started one of them on its own, it and a
+/// quorum member may have elected a leader that lacks the newest copy's data. If that is detected here, the next run
+/// starts over with fresh copies.
 pub fn not_to_run_yet<'p>(step: &'p Step, replacement: &'p Replacement) -> impl Iterator<Item = &'p MemberName> {
     let is_counted = move |name: &MemberName| {
         step.before.iter().any(|gate| matches!(gate, Gate::Serving { members, .. } if members.contains(name)))
@@ -168,7 +173,8 @@ pub fn not_to_run_yet<'p>(step: &'p Step, replacement: &'p Replacement) -> impl 
 
 pub fn runs_too_early(member: &MemberName, pid: u32) -> String {
     format!(
-        "{member} runs already (pid {pid}), before the members with the newest data have served: its host has started it"
+        "{member} is already running (pid {pid}): its host started it before the members with the newest data were \
+         serving"
     )
 }
 
@@ -187,7 +193,7 @@ async fn too_early(
     Ok(found)
 }
 
-/// The note, on all hosts at once: when this is done, whoever looks at any of them knows what is under way.
+/// Writes the marker file on all hosts in parallel, so that any one host shows that a replacement is in progress.
 pub async fn mark(performer: &Performer<'_>, step: &Step) -> Result<EffectResult, ExecuteError> {
     let Action::MarkReplacement(replacement) = &step.action else {
         return Err(ExecuteError::WrongStep { step: step.id });
@@ -199,7 +205,8 @@ pub async fn mark(performer: &Performer<'_>, step: &Step) -> Result<EffectResult
     let replacement =
         Replacement { id: Some(id_of(performer, replacement.id.as_deref()).to_owned()), ..(**replacement).clone() };
     let note = serde_json::to_string(&replacement).map_err(|error| ExecuteError::Note { reason: error.to_string() })?;
-    // Cut off while the notes were removed: a host that is done gets none again, for the mark of its data went with it.
+    // If a run was interrupted while removing the markers, do not mark a finished host again, because the mark on its
+    // data was removed too.
     let only_ends = !performer.plan.steps().any(|step| matches!(step.action, Action::ReplaceData(_)));
     let had_none =
         |name: &MemberName| performer.plan.basis.members.get(name).is_some_and(|seen| seen.replacing_sha256.is_none());
@@ -214,7 +221,7 @@ pub async fn mark(performer: &Performer<'_>, step: &Step) -> Result<EffectResult
     Ok(done(Detail::Nothing))
 }
 
-/// One member's data: renames on its host.
+/// Replaces one member's data, using renames on its host.
 pub async fn replace(performer: &Performer<'_>, step: &Step) -> Result<EffectResult, ExecuteError> {
     let action = action_of(step)?;
     let id = id_of(performer, action.id.as_deref());
@@ -224,10 +231,10 @@ pub async fn replace(performer: &Performer<'_>, step: &Step) -> Result<EffectRes
     if replaced.replaced {
         return Ok(done(Detail::Replaced { aside: replaced.aside }));
     }
-    Ok(skipped(&format!("it is in place already; what was there is at {}", replaced.aside)))
+    Ok(skipped(&format!("the data is already in place; the previous data is at {}", replaced.aside)))
 }
 
-/// The binary that belongs to the data.
+/// Installs the binary that matches the data.
 pub async fn replace_binary(
     performer: &mut Performer<'_>,
     step: &Step,
@@ -238,7 +245,7 @@ pub async fn replace_binary(
         settings::place(performer, &action.member, (&action.from, &action.to), change).await?;
     }
     let Some(binary) = &action.replacement.binary else {
-        return Ok(skipped("it is in place already"));
+        return Ok(skipped("it is already in place"));
     };
     let installer = performer.world.member(&action.member)?.runtime.installer();
     let state = match performer.prepared.remove(&action.member) {
@@ -252,11 +259,11 @@ pub async fn replace_binary(
     looks.note_file(&action.member, binary.new_sha256);
     match state {
         SwapState::Swapped => Ok(done(Detail::Swapped { path: binary.path.clone(), version: action.to.clone() })),
-        SwapState::Already => Ok(skipped("it is in place already")),
+        SwapState::Already => Ok(skipped("it is already in place")),
     }
 }
 
-/// All serve: the notes go, and copies that nobody needed.
+/// Removes the marker files and any unused copies, once all members are serving.
 pub async fn end(performer: &Performer<'_>, step: &Step) -> Result<EffectResult, ExecuteError> {
     let Action::EndReplacement { members, .. } = &step.action else {
         return Err(ExecuteError::WrongStep { step: step.id });
@@ -271,7 +278,7 @@ pub async fn end(performer: &Performer<'_>, step: &Step) -> Result<EffectResult,
     Ok(done(Detail::Nothing))
 }
 
-/// Of the run that began it: this one, unless the plan names another.
+/// Returns the ID of the run that started the replacement, which is this run unless the plan names another.
 fn id_of<'a>(performer: &Performer<'a>, id: Option<&'a str>) -> &'a str {
     id.unwrap_or(performer.run)
 }

@@ -1,5 +1,5 @@
-//! A backup becomes a cluster again: data directories made of it beside those that are there, while the members run; and,
-//! when they run on the restored ones, the proof that each holds what the backup holds.
+//! Restores a cluster from a backup. It stages restored data directories next to the existing ones while the members
+//! run. Once the members run on the restored data, it verifies that each one matches the backup.
 
 use std::collections::BTreeMap;
 
@@ -20,15 +20,16 @@ use crate::plan::model::{Action, RestoreAction, RestoreMember, Step};
 use crate::runtime::{Identity, LaidReady, RestoreFrom, RestoreRequest, Site};
 use crate::units::{Bytes, MemberName, Revision};
 
-/// How often members without a backup's own figures are compared again: clients may write in between.
+/// How often to compare the members with each other when the backup has no reference digest. Clients may write in
+/// between.
 const MOST_TRIES: u32 = 5;
 
-/// Makes a whole cluster of a v2 backup on this machine. A set that an earlier run has packed is taken as it is.
+/// Assembles a whole cluster from a v2 backup on this machine. A set that an earlier run has packed is reused.
 pub async fn assemble_all(performer: &Performer<'_>, step: &Step) -> Result<EffectResult, ExecuteError> {
     let action = action_of(step)?;
     let id = id_of(performer, action);
     if let Some(set) = performer.world.backups.assembled(id, action)? {
-        return Ok(skipped(&format!("{} data directories lie packed here", set.len())));
+        return Ok(skipped(&format!("{} data directories are already packed on this machine", set.len())));
     }
     let set = performer.world.backups.assemble(id, action).await?;
     Ok(done(Detail::Assembled {
@@ -37,7 +38,7 @@ pub async fn assemble_all(performer: &Performer<'_>, step: &Step) -> Result<Effe
     }))
 }
 
-/// On all hosts at once.
+/// Stages the restored data on all hosts in parallel.
 pub async fn lay_all(performer: &Performer<'_>, step: &Step) -> Result<EffectResult, ExecuteError> {
     let action = action_of(step)?;
     let restore = performer.world.backups.opened(&action.backup)?;
@@ -56,7 +57,7 @@ pub async fn lay_all(performer: &Performer<'_>, step: &Step) -> Result<EffectRes
         let (name, laid) = laid?;
         if !laid.left.is_empty() {
             performer.notice(format!(
-                "{name}: {} in its data directory is large, and stays with the data that is moved aside",
+                "{name}: {} in its data directory is large, so it stays with the data that is moved aside",
                 laid.left.join(", ")
             ));
         }
@@ -66,7 +67,7 @@ pub async fn lay_all(performer: &Performer<'_>, step: &Step) -> Result<EffectRes
     Ok(done(Detail::DataReady { size: Bytes(size), already }))
 }
 
-/// A revision bump, worked out for one snapshot.
+/// A revision bump, computed for one snapshot.
 struct Bump {
     /// The revision that members start at: the snapshot's, plus what the user asked for.
     target: Revision,
@@ -83,7 +84,7 @@ async fn bump(performer: &Performer<'_>, restore: OpenBackup<'_>) -> Result<Opti
     Ok(Some(Bump { target, argument: target.0 - revisions.last_record.0 }))
 }
 
-/// What laying one member's data takes.
+/// The inputs for staging each member's data.
 struct Lay<'a> {
     performer: &'a Performer<'a>,
     step: &'a Step,
@@ -147,7 +148,7 @@ impl Lay<'_> {
     }
 }
 
-/// Every member, key by key or by `HashKV`, against what the backup was found to hold.
+/// Compares every member with the verified contents of the backup, key by key or by `HashKV`.
 pub async fn compare(performer: &Performer<'_>, step: &Step) -> Result<EffectResult, ExecuteError> {
     let Action::CompareRestored { backup } = &step.action else {
         return Err(ExecuteError::WrongStep { step: step.id });
@@ -179,10 +180,10 @@ pub async fn compare(performer: &Performer<'_>, step: &Step) -> Result<EffectRes
         })),
         Err(Unequal::Differs(reason)) => Ok(unlike_backup(reason)),
         Err(Unequal::Etcd(EtcdError::Denied { .. })) => {
-            Ok(skipped("authentication is on in the restored cluster, and these credentials may not read all keys"))
+            Ok(skipped("authentication is enabled in the restored cluster, and these credentials cannot read all keys"))
         }
         Err(Unequal::Etcd(EtcdError::Compacted { .. })) => {
-            Ok(skipped("a client has compacted the restored revision away since the members were started"))
+            Ok(skipped("a client has compacted the restored revision since the members were started"))
         }
         Err(Unequal::Etcd(error)) => Err(error.into()),
     }
@@ -190,8 +191,10 @@ pub async fn compare(performer: &Performer<'_>, step: &Step) -> Result<EffectRes
 
 fn unlike_backup(reason: String) -> EffectResult {
     let todo = vec![
-        "let no client write before it is known why: all members serve, and not what the backup holds".to_owned(),
-        "nothing was deleted: the data of before is on each host, in the folder that ends in .quorate-replaced-…"
+        "keep clients from writing until the cause is known: all members are serving, but their data differs from \
+         the backup"
+            .to_owned(),
+        "nothing was deleted: the previous data is on each host, in the directory that ends in .quorate-replaced-…"
             .to_owned(),
     ];
     EffectResult::Failed { reason, log: Vec::new(), todo, cause: None }
@@ -234,7 +237,7 @@ async fn compare_v3(
     for (name, client) in clients {
         let revision = client.status().await?.revision;
         if revision < at {
-            return Err(Unequal::Differs(format!("{name} is at revision {revision}, the backup at {at}")));
+            return Err(Unequal::Differs(format!("{name} is at revision {revision}, but the backup is at {at}")));
         }
     }
     if let Some(hash) = expected.hash_kv {
@@ -244,8 +247,10 @@ async fn compare_v3(
             let answer = answer?;
             comparable &= answer.compact_revision == hash.compact_revision;
             if comparable && answer.hash != hash.hash {
-                let text =
-                    format!("{name} has HashKV {:08x} at revision {at}, the backup {:08x}", answer.hash, hash.hash);
+                let text = format!(
+                    "{name} has HashKV {:08x} at revision {at}, but the backup has {:08x}",
+                    answer.hash, hash.hash
+                );
                 return Err(Unequal::Differs(text));
             }
         }
@@ -275,7 +280,7 @@ async fn compare_v3(
 
 fn unlike(name: &MemberName, digest: &KeyDigest, other: &str, expected: &KeyDigest, at: Revision) -> String {
     let told = |digest: &KeyDigest| format!("{} keys, digest {}", digest.keys, digest.digest.short());
-    format!("{name} holds {} at revision {at}, {other} {}", told(digest), told(expected))
+    format!("{name} has {} at revision {at}, but {other} has {}", told(digest), told(expected))
 }
 
 fn compared(digest: &KeyDigest) -> KeysCompared {
@@ -293,7 +298,7 @@ async fn compare_v2(
     Ok(compared(&expected.digest()))
 }
 
-/// Without a trial the backup's keys are not known: then the members must at least be equal.
+/// Checks that the members at least match each other. Without a test restore, the backup's keys are unknown.
 async fn same_v2(clients: &BTreeMap<MemberName, &dyn EtcdAdmin>) -> Result<KeysCompared, Unequal> {
     let mut told = String::new();
     for _ in 0..MOST_TRIES {
@@ -309,10 +314,10 @@ async fn same_v2(clients: &BTreeMap<MemberName, &dyn EtcdAdmin>) -> Result<KeysC
             digests.iter().map(|(name, digest)| format!("{name} {} keys, {}", digest.keys, digest.digest.short()));
         told = each.collect::<Vec<_>>().join(", ");
     }
-    Err(Unequal::Differs(format!("members hold different v2 keys: {told}")))
+    Err(Unequal::Differs(format!("members have different v2 keys: {told}")))
 }
 
-/// Of the run that began it: this one, unless the plan names another.
+/// Returns the ID of the run that started the restore, which is this run unless the plan names another.
 fn id_of<'a>(performer: &Performer<'a>, action: &'a RestoreAction) -> &'a str {
     action.id.as_deref().unwrap_or(performer.run)
 }

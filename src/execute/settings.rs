@@ -1,4 +1,5 @@
-//! The files that set a member's options: ready before it is stopped, in place while it is down, and back.
+//! Changes the files that set a member's options. They are staged before it is stopped, installed while it is down, and
+//! restored on rollback.
 
 use crate::execute::ExecuteError;
 use crate::execute::effects::{Performer, done, skipped};
@@ -9,7 +10,7 @@ use crate::plan::{kept_settings_name, layout};
 use crate::runtime::{KeepSettings, SettingsState};
 use crate::units::{MemberName, Version};
 
-/// While the member runs: what would fail is found now.
+/// Stages the files while the member is running, so that errors are found before it is stopped.
 pub async fn ready(
     performer: &Performer<'_>,
     member: &MemberName,
@@ -23,15 +24,15 @@ pub async fn ready(
     Ok(())
 }
 
-/// While it is down.
+/// Installs the files while the member is down.
 pub async fn rewrite(performer: &Performer<'_>, action: &MemberAction) -> Result<EffectResult, ExecuteError> {
     match &action.settings {
-        None => Ok(skipped("no file of it changes")),
+        None => Ok(skipped("none of its files change")),
         Some(change) => place(performer, &action.member, (&action.from, &action.to), change).await,
     }
 }
 
-/// All files of one member, on the way from one version to another.
+/// Installs all of one member's files for a change from one version to another.
 pub async fn place(
     performer: &Performer<'_>,
     member: &MemberName,
@@ -47,24 +48,24 @@ pub async fn place(
         }
     }
     if changed.is_empty() {
-        return Ok(skipped("its files are what they should be already"));
+        return Ok(skipped("its files are already up to date"));
     }
     Ok(done(Detail::Rewritten { paths: changed }))
 }
 
-/// What its files were, wherever the attempt was cut off.
+/// Restores the member's previous files, wherever the attempt was interrupted.
 pub async fn put_back(performer: &Performer<'_>, action: &MemberAction) -> Result<(), ExecuteError> {
     let Some(change) = &action.settings else { return Ok(()) };
     let host = performer.world.member(&action.member)?.host;
     for edit in change.reversed().files {
-        // What it leads back to was kept under its own digest.
+        // The previous contents were saved under their own digest.
         let kept = kept_path(performer, &action.member, &action.from, &edit.reversed());
         host.put_settings_back(&edit, &kept).await?;
     }
     Ok(())
 }
 
-/// The arguments of a member once the plan has changed its settings, where it does.
+/// Returns a member's arguments after the plan has changed its settings, if it does.
 pub fn args_after<'p>(plan: &'p Plan, member: &MemberName) -> Option<&'p Vec<String>> {
     use crate::plan::model::Action;
     let each = plan.steps().filter_map(|step| {
@@ -75,7 +76,7 @@ pub fn args_after<'p>(plan: &'p Plan, member: &MemberName) -> Option<&'p Vec<Str
         };
         Some(&change?.args)
     });
-    // One that is down may get other files twice: to come up, and for its new binary.
+    // A member that is down may get new files twice: once to start, and once for its new binary.
     each.last()
 }
 

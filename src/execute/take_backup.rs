@@ -1,4 +1,4 @@
-//! Takes the backup of a step: what the plan says, from the member it names, into the folder of the spec.
+//! Takes the backup that a step specifies, from the planned member into the spec's backup directory.
 
 use std::path::Path;
 use std::sync::Mutex;
@@ -14,10 +14,10 @@ use crate::knowledge::Feature;
 use crate::plan::model::{Action, BackupAction, Step};
 use crate::units::{Bytes, MemberId, Version};
 
-/// A line of progress for each so many bytes.
+/// The number of bytes between progress reports.
 const TELL_EVERY: u64 = 1 << 20;
 
-/// The backup is kept under the id of the run that took it.
+/// Takes the backup, and stores it under the ID of this run.
 pub async fn take(performer: &Performer<'_>, step: &Step) -> Result<EffectResult, ExecuteError> {
     let Action::Backup(action) = &step.action else {
         return Err(ExecuteError::WrongStep { step: step.id });
@@ -30,7 +30,7 @@ pub async fn take(performer: &Performer<'_>, step: &Step) -> Result<EffectResult
     let progress = |progress: Progress| tell(world, events, step, action, progress, &told);
     let taken = world.backups.take(performer.plan, performer.run, action, &progress).await?;
     if let Some(problem) = &taken.prune_problem {
-        performer.notice(format!("older backups could not be removed: {problem}"));
+        performer.notice(format!("cannot remove older backups: {problem}"));
     }
     if let Some(refused) = lacks_v2_keys(performer, action).await? {
         return Ok(refused);
@@ -64,8 +64,8 @@ async fn database_missing(
     }))
 }
 
-/// The plan says whether keys of the v2 API are part of the backup, by what was there then. Asked for after it was taken: what was
-/// acknowledged before is found.
+/// Refuses to continue if v2 keys have appeared since the plan decided to leave them out of the backup. The check runs
+/// after the backup, so it finds every key that was acknowledged before it.
 async fn lacks_v2_keys(performer: &Performer<'_>, action: &BackupAction) -> Result<Option<EffectResult>, ExecuteError> {
     if action.v2.is_some() || performer.plan.summary.v2_keys != Some(0) {
         return Ok(None);
@@ -73,16 +73,16 @@ async fn lacks_v2_keys(performer: &Performer<'_>, action: &BackupAction) -> Resu
     let Ok(keys @ 1..) = performer.world.member(&action.member)?.client.v2_count().await else { return Ok(None) };
     Ok(Some(EffectResult::Refused {
         reason: format!(
-            "{} has {keys} key{} of the v2 API now, and had none when the plan was made: the backup that it asks for lacks them",
+            "{} now has {keys} v2 key{}, but had none when the plan was made, so the planned backup has no v2 data",
             action.member,
             if keys == 1 { "" } else { "s" }
         ),
-        todo: vec!["plan again: the backup holds these keys then. Nothing was stopped".to_owned()],
+        todo: vec!["plan again, so that the backup includes these keys. No member was stopped".to_owned()],
     }))
 }
 
-/// What the new version goes by is in the backup: where that takes members of the cluster for removed ones, it would refuse
-/// them, and quorum would be lost with its first member.
+/// Refuses to continue if the backed-up database marks current members as removed. The new version trusts the database,
+/// so its first member would reject them and quorum would be lost.
 async fn taken_for_removed(
     performer: &Performer<'_>,
     action: &BackupAction,
@@ -105,15 +105,16 @@ async fn taken_for_removed(
     let (of, to) = (names.join(", "), &summary.to);
     Ok(Some(EffectResult::Refused {
         reason: format!(
-            "the database of {} takes {of} for removed, though they are members: {to} goes by the database, would refuse \
-             them, and quorum would be lost",
+            "the database of {} marks {of} as removed, although they are still members; {to} trusts the database and \
+             would reject them, so quorum would be lost",
             action.member
         ),
         todo: vec![
-            "nothing was stopped; the cluster serves as before, and may stay at its version".to_owned(),
+            "no member was stopped; the cluster is serving as before, and can stay at its current version".to_owned(),
             format!(
-                "why: `quorate explain members-taken-for-removed`; a cluster made of a backup has its members written anew: \
-                 declare the version that the members run, `quorate restore {}`, then raise the version again",
+                "see `quorate explain members-taken-for-removed` for the cause; a restore rewrites the member list, \
+                 so declare the version that the members run, run `quorate restore {}`, and then declare the new \
+                 version again",
                 performer.run
             ),
         ],
@@ -131,14 +132,14 @@ fn tell(
     let (what, done, total, bound) = match progress {
         Progress::Snapshot { done, of } => ("snapshot", done, Some(of), None),
         Progress::V2 { done, within } => ("v2 backup", done, None, Some(within)),
-        Progress::Unpacking => ("unpacking the v2 backup for its trial", Bytes(0), None, None),
-        Progress::Restoring { within } => ("trial restore", Bytes(0), None, Some(within)),
-        Progress::Starting { within } => ("starting what was restored", Bytes(0), None, Some(within)),
+        Progress::Unpacking => ("unpacking the v2 backup for the test restore", Bytes(0), None, None),
+        Progress::Restoring { within } => ("test restore", Bytes(0), None, Some(within)),
+        Progress::Starting { within } => ("starting the restored copy", Bytes(0), None, Some(within)),
         Progress::Comparing { within } => {
-            ("comparing what was restored, key by key or by hash", Bytes(0), None, Some(within))
+            ("comparing the restored copy, key by key or by hash", Bytes(0), None, Some(within))
         }
     };
-    // The client of the member gives up what sends nothing.
+    // The member's client times out a stream that sends nothing.
     let client = || world.member(&action.member).ok().map(|member| millis(member.client.deadline()));
     let stall_ms = if matches!(progress, Progress::Snapshot { .. }) { client() } else { None };
     let Ok(mut told) = told.lock() else { return };

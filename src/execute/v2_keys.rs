@@ -1,11 +1,11 @@
-//! The end of the v2 store's content: after the backup, which holds it, and before the members stop serving it.
+//! Deletes the v2 store's content, after it has been backed up and before the members stop serving it.
 
 use crate::execute::ExecuteError;
 use crate::execute::effects::{Performer, done};
 use crate::journal::{Detail, EffectResult};
 use crate::plan::model::{Action, Step};
 
-/// Somebody may write while it is done: then what came is deleted as well, so often.
+/// How many times to repeat the deletion if clients write new keys in the meantime.
 const MOST_ROUNDS: u32 = 3;
 
 pub async fn delete(performer: &Performer<'_>, step: &Step) -> Result<EffectResult, ExecuteError> {
@@ -23,9 +23,9 @@ pub async fn delete(performer: &Performer<'_>, step: &Step) -> Result<EffectResu
         }
     }
     Ok(EffectResult::Failed {
-        reason: format!("{keys} keys of the v2 API were deleted, and there are new ones: somebody writes them still"),
+        reason: format!("{keys} v2 keys were deleted, but new ones have appeared: a client is still writing them"),
         log: Vec::new(),
-        todo: vec!["stop the clients that write through the v2 API: the next version has none".to_owned()],
+        todo: vec!["stop the clients that write through the v2 API, which the next version removes".to_owned()],
         cause: None,
     })
 }

@@ -1,5 +1,5 @@
-//! The bookkeeping of one wait for gates: when it holds, when it has failed, when to look again. Time comes in as a
-//! reading of a clock that only goes forward, so that the same code runs by the driver's clock and in virtual time.
+//! Tracks one wait for gates: whether they pass, whether the wait has failed, and when to poll again. Time is passed in
+//! as readings of a monotonic clock, so that the same code runs in the driver and in virtual time.
 
 use std::time::Duration;
 
@@ -8,68 +8,68 @@ use crate::journal::{Entry, GateStage};
 use crate::plan::model::{Action, Gate, Step, StepId};
 use crate::units::{MemberName, RaftTerm};
 
-/// The first pause between two looks at a gate; it grows up to [`SLOWEST_LOOK`].
+/// The initial interval between polls. It grows up to [`SLOWEST_LOOK`].
 const FIRST_PAUSE: Duration = Duration::from_millis(15);
 const SLOWEST_LOOK: Duration = Duration::from_millis(500);
 
-/// How often a wait is told about.
+/// The interval between progress reports.
 const TELL_EVERY: Duration = Duration::from_millis(500);
 
-/// How long `/health` is not asked again while a gate waits, after the first question and at most: who has just started is
-/// healthy in a moment, and on older versions each question is a raft entry.
+/// The initial and the maximum interval between `/health` requests during a wait. A member that has just started
+/// becomes healthy quickly, but on older versions each request writes a raft entry.
 const FIRST_HEALTH_PAUSE: Duration = Duration::from_millis(100);
 const HEALTH_EVERY: Duration = Duration::from_secs(1);
 
-/// A look at hosts that answer takes less.
+/// An observation of responsive hosts takes less time than this.
 const LONGEST_LOOK: Duration = Duration::from_secs(10);
 
-/// In so many looks in a row a process must be seen dead before a wait is given up.
+/// The number of consecutive observations in which a process must be dead before a wait fails.
 const HOPELESS_LOOKS: u32 = 2;
 
-/// So many elections while all members run and nothing but time is waited for are borne; each begins that time anew.
+/// The number of elections that are tolerated during a timed wait while all members run. Each one restarts the timer.
 const MOST_ELECTIONS: u32 = 3;
 
-/// How often in one wait a controller that stood still has the time back.
+/// How often in one wait the time during which the controller was suspended is discounted.
 const MOST_STANDSTILLS: u32 = 8;
 
-/// One wait. Every `now` is a reading of the same clock.
+/// One wait for gates. Every `now` is a reading of the same clock.
 pub struct Wait {
     asked: Vec<Gate>,
-    /// When it began, for who reads of it.
+    /// When the wait started, for reporting.
     since: Duration,
-    /// The same, later by the time that does not count.
+    /// When the wait started, shifted by the time that does not count.
     begun: Duration,
-    /// The last reading.
+    /// The last clock reading.
     read: Duration,
     standstills: u32,
-    /// When everything but the waits for time began to hold, without a break since.
+    /// Since when all gates other than the timed waits have passed without interruption.
     steady_since: Option<Duration>,
     term: Option<RaftTerm>,
     elections: u32,
-    /// The bound of each gate, and since when it has not held; `None` for a wait for time.
+    /// Each gate's timeout, and since when it has been failing. `None` for a timed wait.
     gates: Vec<Option<Bounded>>,
-    /// When the wait is over at last, however gates come and go meanwhile: the sum of all their bounds.
+    /// The overall timeout, however the gates flap. It is the sum of all their timeouts.
     at_last: Duration,
-    /// How long the wait may still take, as seen by the last judgement.
+    /// The wait's current timeout, according to the last evaluation.
     bound: Duration,
     told: Option<Duration>,
     pause: Duration,
     hopeless_looks: u32,
     health_asked: Option<Duration>,
     health_pause: Duration,
-    /// The last look that asked for health found nothing missing but time.
+    /// Whether the last observation with a health check found only timed waits remaining.
     health_seen: bool,
 }
 
-/// One gate that waits for something to become true.
+/// The timer of a gate that waits for a condition.
 struct Bounded {
     within: Duration,
-    /// The member in hand is what it looks at: the others wait until that member is up before their time counts.
+    /// Whether the gate checks that the current member has started. The other gates' timers start only once it is up.
     is_start: bool,
     unmet_since: Option<Duration>,
 }
 
-/// What a look means for the wait.
+/// What an observation means for the wait.
 pub enum Verdict {
     Holds,
     Failed(Judgement),
@@ -108,14 +108,14 @@ impl Wait {
         }
     }
 
-    /// The same wait, after something else was seen to. Where other gates are waited for by now, their time begins; that of the wait
-    /// goes on.
+    /// Resumes an interrupted wait. If the gates have changed, their timers restart, but the overall wait time
+    /// continues.
     #[must_use]
     pub fn go_on(self, gates: &[Gate], now: Duration) -> Self {
         if self.asked == gates { self } else { Self { since: self.since, begun: self.begun, ..Self::new(gates, now) } }
     }
 
-    /// From the begin of the wait to when it is over, unless something changes.
+    /// Returns the current timeout, measured from the start of the wait.
     pub fn bound(&self) -> Duration {
         self.bound
     }
@@ -124,7 +124,7 @@ impl Wait {
         now.saturating_sub(self.since)
     }
 
-    /// Whether it was said what is waited for.
+    /// Returns whether progress has been reported.
     pub fn has_told(&self) -> bool {
         self.told.is_some()
     }
@@ -133,8 +133,8 @@ impl Wait {
         self.steady_since.map_or(Duration::ZERO, |since| now.saturating_sub(since))
     }
 
-    /// Whether the next look asks for health: from time to time, and when all that is left is to be seen healthy once
-    /// more.
+    /// Returns whether the next observation should check health. That happens periodically, and whenever a final health
+    /// check is all that remains.
     pub fn asks_health(&mut self, now: Duration) -> bool {
         self.stood_still(now);
         let due = self.health_asked.is_none_or(|at| now.saturating_sub(at) >= self.health_pause);
@@ -148,7 +148,7 @@ impl Wait {
         due || nearly_done
     }
 
-    /// Takes in one judgement.
+    /// Processes one evaluation of the gates.
     pub fn take(&mut self, judgement: Judgement, asked_health: bool, now: Duration) -> Verdict {
         if self.stood_still(now) {
             return Verdict::Wait { tell: None };
@@ -164,8 +164,8 @@ impl Wait {
             self.elections += 1;
             if self.elections > MOST_ELECTIONS {
                 let waiting = vec![format!(
-                    "members elect a leader again and again, though nobody is stopped: {} times since all were well, the raft \
-                     term is {}",
+                    "the members keep electing a new leader although no member is stopped: {} elections since all \
+                     were healthy, and the raft term is now {}",
                     self.elections,
                     self.term.unwrap_or_default().0
                 )];
@@ -184,7 +184,7 @@ impl Wait {
             return Verdict::Failed(judgement);
         }
         let since_told = self.told.map_or(Duration::MAX, |told| now.saturating_sub(told));
-        // Where all holds, and is only to be seen healthy once more, there is nothing to tell.
+        // If all gates pass and only the final health check remains, there is nothing to report.
         let tell = since_told >= TELL_EVERY && self.elapsed(now) >= TELL_EVERY && !judgement.waiting.is_empty();
         if tell {
             self.told = Some(now);
@@ -192,8 +192,9 @@ impl Wait {
         Verdict::Wait { tell: tell.then_some(judgement.waiting) }
     }
 
-    /// Whether the controller itself stood still since the last reading (suspended, a frozen machine), or a host did not answer:
-    /// nothing was seen meanwhile, so that time does not count, and a look that began before it says nothing.
+    /// Returns whether the controller was paused since the last reading (suspended, or on a frozen machine), or a host
+    /// did not respond. Nothing was observed during that time, so it does not count, and an observation that started
+    /// before it is discarded.
     fn stood_still(&mut self, now: Duration) -> bool {
         let gap = now.saturating_sub(self.read);
         self.read = now;
@@ -209,8 +210,9 @@ impl Wait {
         true
     }
 
-    /// Each gate has its own bound, from when it was first seen not to hold; one that breaks again later has all of it
-    /// again. While the member in hand is not up, only its start is timed: the others cannot hold before.
+    /// Returns whether the wait has timed out. Each gate has its own timeout, which runs from when it first failed and
+    /// restarts if it passes and fails again. Until the current member is up, only its start is timed, because the
+    /// other gates cannot pass before that.
     fn is_overdue(&mut self, judgement: &Judgement, now: Duration) -> bool {
         let mut left: Option<Duration> = None;
         for (place, gate) in self.gates.iter_mut().enumerate() {
@@ -230,7 +232,7 @@ impl Wait {
         now.saturating_sub(self.begun) > self.at_last
     }
 
-    /// How long until the next look.
+    /// Returns the delay before the next poll.
     pub fn pause(&mut self) -> Duration {
         let pause = self.pause;
         self.pause = (self.pause * 3 / 2).min(SLOWEST_LOOK);
@@ -238,7 +240,7 @@ impl Wait {
     }
 }
 
-/// What is written down when gates hold.
+/// Returns the journal entry for gates that have passed.
 pub fn held(stage: GateStage, step: &Step, look: &Look, leader: Option<MemberName>, waited: Duration) -> Entry {
     let at_target = at_target(step, look);
     let step = step.id;
@@ -256,7 +258,7 @@ fn at_target(step: &Step, look: &Look) -> Vec<MemberName> {
     }
 }
 
-/// What is written down when they do not, within their bound.
+/// Returns the journal entry for gates that did not pass in time.
 pub fn not_held(stage: GateStage, step: StepId, judgement: Judgement, waited: Duration) -> Entry {
     Entry::GateFailed {
         step,
@@ -274,12 +276,12 @@ pub fn millis(duration: Duration) -> u64 {
     u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }
 
-/// What was seen before a stop holds for so long; then it is looked at again. A controller may stand still between the
-/// two: a laptop that was closed, a process that was suspended.
+/// How long the observation before a stop stays valid. After that, the gates are checked again. The controller may be
+/// paused between the two, for example if a laptop is closed or the process is suspended.
 pub const LOOK_HOLDS: Duration = Duration::from_secs(30);
 
-/// Whether a look is too old to stop a member on. The clock that only goes forward stands still while the machine
-/// sleeps, the other one may jump: whichever says more is believed.
+/// Returns whether an observation is too old to stop a member on. The monotonic clock stops while the machine sleeps,
+/// and the wall clock may jump, so the larger age is used.
 pub fn is_stale(by_clock: Duration, by_wall_clock: Duration) -> bool {
     by_clock.max(by_wall_clock) > LOOK_HOLDS
 }

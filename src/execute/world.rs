@@ -1,4 +1,4 @@
-//! The world as the driver reaches it: open connections, clients, and where each member lives.
+//! The driver's access to the cluster: open connections, clients, and each member's location on its host.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -25,11 +25,11 @@ pub struct World {
     pub release_dirs: BTreeMap<(Version, String), PathBuf>,
     /// Scratch space of this run on the controller.
     pub scratch_dir: PathBuf,
-    /// Backups that stay whatever the retention says, and why.
+    /// The backups that must be kept regardless of retention, with the reason for each.
     pub needed_backups: BTreeMap<String, String>,
-    /// What keeps a second run away from these hosts.
+    /// The locks that keep other runs off these hosts.
     pub locks: Locks,
-    /// The backup that is restored, where one is.
+    /// The backup being restored, if any.
     pub restore: Option<RestoreWorld>,
 }
 
@@ -37,9 +37,10 @@ pub struct World {
 #[derive(Debug, Clone)]
 pub struct RestoreWorld {
     pub opened: Opened,
-    /// What it holds.
+    /// The verified contents of the backup.
     pub examined: Examined,
-    /// Where the data directories that are made of v2 backups are kept until they are in place: a folder for each run.
+    /// Where data directories that were assembled from v2 backups are kept until they are installed. Each run has a
+    /// subdirectory.
     pub packed_dir: PathBuf,
 }
 
@@ -49,16 +50,16 @@ pub struct MemberWorld {
     pub arch: String,
     pub client: Client,
     pub site: Site,
-    /// As observed when the plan was made; `None` for a member that is to be created.
+    /// The facts observed when the plan was made, or `None` for a member that is to be created.
     pub facts: Option<MemberFacts>,
     pub user: Option<String>,
-    /// Keeps the probe of availability away from it.
+    /// Suspends the availability probe for this member.
     pub quiet: Quiet,
 }
 
 impl MemberWorld {
-    /// Closes all connections of ours to it, for it is about to be stopped: an open one makes newer versions wait a second.
-    /// None is made for the sake of availability while the answer lives.
+    /// Closes all of quorate's connections to a member that is about to be stopped, because an open connection delays
+    /// newer versions by a second. The availability probe does not reconnect until the returned guard is dropped.
     pub async fn let_go(&self) -> Away {
         self.client.close().await;
         self.quiet.keep_away().await
@@ -74,7 +75,7 @@ impl World {
         self.members.iter().map(|(name, member)| (name.clone(), member.client.clone())).collect()
     }
 
-    /// The folder of a release on the controller, for one architecture.
+    /// Returns the directory of a release on the controller, for one architecture.
     pub fn release_dir(&self, pin: &ReleasePin) -> Result<&PathBuf, ExecuteError> {
         self.release_dirs
             .get(&(pin.version.clone(), pin.arch.clone()))
@@ -82,7 +83,7 @@ impl World {
     }
 }
 
-/// The pin of a release for one architecture.
+/// Returns the pin of a release for one architecture.
 pub fn pin<'p>(plan: &'p Plan, version: &Version, arch: &str) -> Result<&'p ReleasePin, ExecuteError> {
     plan.releases
         .iter()
@@ -90,7 +91,7 @@ pub fn pin<'p>(plan: &'p Plan, version: &Version, arch: &str) -> Result<&'p Rele
         .ok_or_else(|| ExecuteError::NoRelease { version: version.clone(), arch: arch.to_owned() })
 }
 
-/// Where each member lives on its host: as it was seen, or, for one that is to be created, as it will be.
+/// Returns a member's location on its host: the observed one, or the planned one for a member that is to be created.
 pub fn site(cluster: &Cluster, name: &MemberName, facts: Option<&MemberFacts>) -> Result<Site, ExecuteError> {
     let declared = cluster
         .members
@@ -105,7 +106,7 @@ pub fn site(cluster: &Cluster, name: &MemberName, facts: Option<&MemberFacts>) -
     Ok(layout(&cluster.runtime_of(name)).site(name, known)?)
 }
 
-/// What was seen of a member, by name.
+/// Returns the observed facts of a member.
 pub fn facts_of<'i>(inventory: &'i Inventory, name: &MemberName) -> Option<&'i MemberFacts> {
     inventory.member(name)?.host.known()?.member.as_ref()
 }

@@ -1,18 +1,18 @@
-//! What the targets share: how an input is cut up, where files are put, what may be shown.
+//! Helpers for the targets: input splitting, scratch directories and output assertions.
 
 use std::path::{Path, PathBuf};
 
 use crate::view;
 
-/// Stands between the texts of one input.
+/// Separates the texts of one input.
 const BETWEEN: &[u8] = b"\n=====\n";
 
 thread_local! {
-    /// One folder for a whole run: to make a new one for each input takes longer than most inputs.
-    static FOLDER: tempfile::TempDir = tempfile::tempdir().expect("a temporary folder can be made");
+    /// One directory for the whole run, because creating one per input would take longer than most inputs.
+    static FOLDER: tempfile::TempDir = tempfile::tempdir().expect("cannot create a temporary directory");
 }
 
-/// The texts of an input; at least one.
+/// Splits an input into its texts. Returns at least one.
 pub(crate) fn parts(bytes: &[u8]) -> Vec<&[u8]> {
     let mut found = Vec::new();
     let mut rest = bytes;
@@ -24,36 +24,36 @@ pub(crate) fn parts(bytes: &[u8]) -> Vec<&[u8]> {
     found
 }
 
-/// Which of `kinds` an input is, by its first byte, and the rest of it.
+/// Splits an input into its kind, taken from the first byte, and the rest.
 pub(crate) fn choose(bytes: &[u8], kinds: u8) -> Option<(u8, &[u8])> {
     let (first, rest) = bytes.split_first()?;
     Some((first.wrapping_sub(b'0') % kinds, rest))
 }
 
-/// An empty folder of that name. What one input left in it is gone when the next one comes.
+/// Returns an empty directory with this name, removing whatever the previous input left in it.
 pub(crate) fn scratch(name: &str) -> PathBuf {
     let path = FOLDER.with(|folder| folder.path().join(name));
     match std::fs::remove_dir_all(&path) {
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => panic!("{}: {error}", path.display()),
         _ => {}
     }
-    std::fs::create_dir_all(&path).expect("a temporary folder can be made");
+    std::fs::create_dir_all(&path).expect("cannot create a temporary directory");
     path
 }
 
-/// What the last input left in the folder of that name.
+/// Returns the named scratch directory, as the last input left it.
 #[cfg(test)]
 pub(crate) fn left(name: &str) -> PathBuf {
     FOLDER.with(|folder| folder.path().join(name))
 }
 
-/// All that lies below a folder, files and folders, by path from there.
+/// Returns the relative paths of all files and directories under a directory.
 pub(crate) fn all_below(folder: &Path) -> Vec<PathBuf> {
     let mut found = Vec::new();
     let mut open = vec![folder.to_owned()];
     while let Some(dir) = open.pop() {
-        for entry in std::fs::read_dir(&dir).expect("it is there").flatten() {
-            found.push(entry.path().strip_prefix(folder).expect("it is below").to_owned());
+        for entry in std::fs::read_dir(&dir).expect("the directory exists").flatten() {
+            found.push(entry.path().strip_prefix(folder).expect("the entry is inside the directory").to_owned());
             if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
                 open.push(entry.path());
             }
@@ -63,24 +63,24 @@ pub(crate) fn all_below(folder: &Path) -> Vec<PathBuf> {
     found
 }
 
-/// No terminal acts on it, and nothing in it hides: line breaks are all that is left of control.
+/// Asserts that the text has no control or invisible characters, except newlines.
 pub(crate) fn fit_to_be_shown(text: &str) {
     let hidden = text.chars().find(|c| *c != '\n' && view::is_hidden(*c));
     assert_eq!(hidden, None, "shown: {text:?}");
 }
 
-/// What a room passes on for the view to escape: no control characters (but line breaks) and nothing that turns the
-/// direction of text, so that a log or a file is safe to look at as well.
+/// Asserts that text on its way to the view has no control characters (except newlines) and no bidirectional overrides,
+/// so that it is also safe in a log or a file.
 pub(crate) fn harmless(text: &str) {
     let turns = |c: char| matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
     let hidden = text.chars().find(|c| *c != '\n' && (c.is_control() || turns(*c)));
     assert_eq!(hidden, None, "passed on: {text:?}");
 }
 
-/// As a page or a line of JSON: escaped by the view, whatever is in it.
+/// Asserts that the value prints as safely escaped JSON that parses back to the same value.
 pub(crate) fn fit_as_json(value: &serde_json::Value) {
     let line = view::json_line(value);
     fit_to_be_shown(&line);
-    let back: serde_json::Value = serde_json::from_str(&line).expect("what is printed as JSON is JSON");
+    let back: serde_json::Value = serde_json::from_str(&line).expect("the output is valid JSON");
     assert_eq!(&back, value);
 }

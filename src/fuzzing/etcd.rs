@@ -1,4 +1,4 @@
-//! What etcd, or something in its place, answers; and the snapshots that it gives.
+//! Targets for responses and snapshots from etcd, or from anything else at its address.
 
 use crate::etcd::fuzzing as doors;
 use crate::etcd::snapshot::SnapshotFileError;
@@ -7,7 +7,7 @@ use crate::view::{Style, error_text};
 
 use super::{choose, fit_to_be_shown, parts, scratch};
 
-/// Bodies of answers: 0 `/version`, 1 `/health`, 2 `/v2/members`, 3 `/v2/stats/self`, 4 a refusal, 5 up to three v2 trees.
+/// Response bodies: 0 `/version`, 1 `/health`, 2 `/v2/members`, 3 `/v2/stats/self`, 4 an error, 5 up to three v2 trees.
 pub fn etcd_answers(bytes: &[u8]) {
     match choose(bytes, 6) {
         Some((5, texts)) => {
@@ -23,13 +23,13 @@ pub fn etcd_answers(bytes: &[u8]) {
     }
 }
 
-/// What comes through an open connection to a client port: 0 HTTP/1 answers as they are, 1 HTTP/2 frames as they are, 2 gRPC
-/// messages, 3 a gRPC status. The second byte says what is asked.
+/// Data from a client port: 0 raw HTTP/1 responses, 1 raw HTTP/2 frames, 2 gRPC messages, 3 a gRPC status. The second
+/// byte selects the request.
 pub fn connections(bytes: &[u8]) {
     let _ = answered(bytes);
 }
 
-/// The same; whether there was an answer.
+/// Like [`connections`], but returns whether the request got a response.
 pub(super) fn answered(bytes: &[u8]) -> bool {
     let Some((kind, rest)) = choose(bytes, 4) else { return false };
     let Some((&question, content)) = rest.split_first() else { return false };
@@ -43,13 +43,13 @@ pub(super) fn answered(bytes: &[u8]) -> bool {
     }
 }
 
-/// A snapshot file: 0 as it is, 1 with its digest written here.
+/// A snapshot file: 0 raw, 1 with a generated digest.
 pub fn snapshot(bytes: &[u8]) {
     let Some((kind, content)) = choose(bytes, 2) else { return };
     let path = scratch("snapshot").join("snapshot.db");
     let mut file = content.to_vec();
     if kind == 1 {
-        // Whole sectors, then the digest.
+        // Pad to whole sectors, then append the digest.
         file.resize(file.len().next_multiple_of(512).max(2048), 0);
         file.extend_from_slice(&super::files::digest(&file));
     }
@@ -63,11 +63,11 @@ pub fn snapshot(bytes: &[u8]) {
             assert_eq!(verify(Some(facts.sha256)).ok(), Some(facts));
             let another = verify(Some(Sha256([0; 32])));
             assert!(matches!(another, Err(SnapshotFileError::AnotherSnapshot { .. })));
-            // A whole file may still hold any pages: reading them fails or succeeds, and never panics.
+            // A file with a valid digest may still contain arbitrary pages. Reading them must not panic.
             drop(doors::block_on(crate::etcd::SnapshotDb::read(&path, |db| {
                 Ok((db.revisions().is_ok(), db.minor().is_ok(), db.splits().is_ok(), db.has_kubernetes_keys().is_ok()))
             })));
-            // Any byte of it counts.
+            // Flipping any byte must fail verification.
             let at = usize::from(content[0]) * 7 % file.len();
             file[at] ^= 1;
             std::fs::write(&path, &file).expect("a file can be written");

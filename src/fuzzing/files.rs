@@ -1,4 +1,4 @@
-//! Files that quorate wrote, or that somebody gave to it: saved plans, journals, records, archives.
+//! Targets for files that quorate writes or the user provides: saved plans, journals, records and archives.
 
 use std::path::Path;
 
@@ -23,7 +23,7 @@ const STYLE: Style = Style::plain(80);
 const AGAIN: Again = Again { words: Vec::new(), untold: Vec::new() };
 const RUN: &str = "20261121T095732Z-fc0332c1";
 
-/// A file that `apply FILE` or `show FILE` is given: as it is, and, where it holds a plan, with the digest that it should have.
+/// A file for `apply FILE` or `show FILE`. It is loaded as is, and again with the correct digest if it contains a plan.
 pub fn plan_file(bytes: &[u8]) {
     let path = scratch("plan").join("saved");
     std::fs::write(&path, bytes).expect("a file can be written");
@@ -31,7 +31,7 @@ pub fn plan_file(bytes: &[u8]) {
         Ok(plan) => judge_plan(&plan, &path),
         Err(error) => fit_to_be_shown(&error_text(&error.to_string(), &[error.fix().to_owned()], STYLE)),
     }
-    // No fuzzer makes a digest fit.
+    // A fuzzer cannot guess the digest.
     let Ok(mut file) = serde_json::from_slice::<serde_json::Value>(bytes) else { return };
     let raw = file.get_mut("plan").map(serde_json::Value::take).unwrap_or(file);
     let Ok(plan) = serde_json::from_value::<Plan>(raw.clone()) else { return };
@@ -44,14 +44,14 @@ pub fn plan_file(bytes: &[u8]) {
     }
 }
 
-/// It is saved as it was read, shown without harm, and its steps come to an end.
+/// Checks that the plan round-trips, displays safely, and terminates.
 fn judge_plan(plan: &Plan, path: &Path) {
-    save(plan, path).expect("a plan that was read can be saved");
-    let bytes = std::fs::read(path).expect("it was saved");
-    let again = load(path).expect("what is saved is read back");
+    save(plan, path).expect("a loaded plan can be saved");
+    let bytes = std::fs::read(path).expect("the plan was saved");
+    let again = load(path).expect("a saved plan can be loaded");
     assert_eq!(&again, plan);
-    save(&again, path).expect("and saved again");
-    assert_eq!(std::fs::read(path).expect("it was saved"), bytes);
+    save(&again, path).expect("a reloaded plan can be saved");
+    assert_eq!(std::fs::read(path).expect("the plan was saved"), bytes);
     for width in [40, 120] {
         fit_to_be_shown(&plan_text(plan, Style::plain(width)));
         fit_to_be_shown(&crate::view::verbose_plan_text(plan, Style::plain(width)));
@@ -62,10 +62,10 @@ fn judge_plan(plan: &Plan, path: &Path) {
     walk(plan);
 }
 
-/// Everything goes well, all the way.
+/// Runs the engine to the end, with every effect and gate succeeding.
 fn walk(plan: &Plan) {
     let each = plan.steps().map(|step| 3 + crate::execute::engine::effects(step).len());
-    // A member that leads may be put off a number of times.
+    // A leader's step may be postponed several times.
     let most = 100 + 4 * each.sum::<usize>();
     let mut engine = Engine::new(plan);
     for _ in 0..most {
@@ -86,36 +86,36 @@ fn walk(plan: &Plan) {
         };
         engine.record(&entry);
     }
-    panic!("more than {most} directives: it goes in circles");
+    panic!("the engine did not finish within {most} directives");
 }
 
-/// The journal of a run, also one whose end is torn.
+/// A run's journal, possibly with a torn last line.
 pub fn journal(bytes: &[u8]) {
     let dir = scratch("journal");
     let state = State::at(&dir);
     let run = dir.join("runs").join(RUN);
-    std::fs::create_dir_all(&run).expect("a folder can be made");
+    std::fs::create_dir_all(&run).expect("a directory can be created");
     let path = run.join("journal.jsonl");
     std::fs::write(&path, bytes).expect("a file can be written");
     let whole = crate::state::read_journal(&path);
     let (shown, _) = (read_run(&state), whole.as_ref().map(fold));
     let Ok(whole) = whole else { return };
-    // A torn end is cut off, and nothing else.
-    let torn = state.repair_journals().expect("a journal of ours can be repaired");
+    // Repair removes only a torn last line.
+    let torn = state.repair_journals().expect("a valid journal can be repaired");
     assert_eq!(torn.is_empty(), !whole.torn);
-    let kept = std::fs::read(&path).expect("it is there");
+    let kept = std::fs::read(&path).expect("the file still exists");
     assert!(bytes.starts_with(&kept) && (kept.is_empty() || kept.ends_with(b"\n")));
-    let again = crate::state::read_journal(&path).expect("it was read before");
+    let again = crate::state::read_journal(&path).expect("a repaired journal is readable");
     assert_eq!(again, ReadBack { lines: whole.lines.clone(), torn: false });
     assert_eq!(read_run(&state), shown);
     for line in &whole.lines {
-        let text = serde_json::to_string(line).expect("a line is written as JSON");
+        let text = serde_json::to_string(line).expect("a line serializes");
         assert!(!text.contains('\n'));
-        assert_eq!(&serde_json::from_str::<Line>(&text).expect("and read back"), line);
+        assert_eq!(&serde_json::from_str::<Line>(&text).expect("a line deserializes"), line);
     }
 }
 
-/// What `runs` and `runs show` make of it.
+/// Renders the run as `runs` and `runs show` do.
 fn read_run(state: &State) -> Result<usize, ()> {
     let unlike = |error: StateError| fit_to_be_shown(&error_text(&error.to_string(), &[], STYLE));
     let run = state.run(RUN).map_err(unlike)?;
@@ -131,7 +131,7 @@ fn read_run(state: &State) -> Result<usize, ()> {
     Ok(lines.len())
 }
 
-/// An engine that is made anew from it has something to do next, whatever it says.
+/// Checks that an engine that replays any journal still has a next directive.
 fn fold(read: &ReadBack) {
     for plan in [view::testing::fixtures::upgrade(), view::testing::fixtures::whole_rollback()] {
         let mut engine = Engine::new(&plan);
@@ -142,8 +142,7 @@ fn fold(read: &ReadBack) {
     }
 }
 
-/// Small records: 0 who holds a lock, 1 the manifest of a backup, 2 what is known of a release in the cache, 3 digests that
-/// a mirror serves.
+/// Small records: 0 a lock holder, 1 a backup manifest, 2 a cached release's record, 3 a mirror's checksum file.
 pub fn records(bytes: &[u8]) {
     match choose(bytes, 4) {
         Some((0, text)) => holder(text),
@@ -158,20 +157,20 @@ fn holder(bytes: &[u8]) {
     let dir = scratch("lock");
     let state = State::at(&dir);
     std::fs::write(dir.join("lock"), bytes).expect("a file can be written");
-    let seen = state.look_at_lock().expect("a lock can be looked at");
+    let seen = state.look_at_lock().expect("the lock is readable");
     let now = datetime!(2026-11-21 12:00 UTC);
     fit_to_be_shown(&unlock_text(&seen, now, STYLE));
     fit_as_json(&unlock_json(&seen, false));
     if let LockSeen::Left(left) = &seen {
         if left.line().len() < 4000 {
-            assert_eq!(Holder::read(&left.line()).as_ref(), Some(left), "a record is read back as it was written");
+            assert_eq!(Holder::read(&left.line()).as_ref(), Some(left), "a record round-trips");
         }
         fit_to_be_shown(&left_by_text(left, STYLE));
         fit_to_be_shown(&error_text(&left.to_string(), &[], STYLE));
         let _ = (left.lives(), left.is_of_machine("ops1"));
-        assert!(state.clear_lock(left).expect("who is gone can be cleared"));
+        assert!(state.clear_lock(left).expect("a stale record can be cleared"));
     }
-    // Whatever stood there: the lock can be had, and is in nobody's way after.
+    // Whatever the file contained, the lock can now be taken.
     let us = Holder::this_process("alice", "ops1", "apply", Some(RUN));
     match state.lock(us) {
         Ok(lock) => assert_eq!(lock.left_by, None),
@@ -179,13 +178,13 @@ fn holder(bytes: &[u8]) {
     }
 }
 
-/// Archives: 0 a release as it is, 1 one that is packed here, 2 a v2 backup as it is, 3 one that is packed here. Of the
-/// packed ones the input is the tar, or what `tar()` makes of it.
+/// Archives: 0 a raw release, 1 a release packed here, 2 a raw v2 backup, 3 a v2 backup packed here. For the packed
+/// kinds, the input is the tar content, which `tar()` fixes up.
 pub fn archives(bytes: &[u8]) {
     let Some((kind, content)) = choose(bytes, 4) else { return };
     let around = scratch("archive");
     let into = around.join("into");
-    std::fs::create_dir(&into).expect("a folder can be made");
+    std::fs::create_dir(&into).expect("a directory can be created");
     std::fs::write(around.join("beside"), b"beside").expect("a file can be written");
     let packed = if kind % 2 == 0 { content.to_vec() } else { gzip(&tar(content)) };
     if kind < 2 {
@@ -193,13 +192,13 @@ pub fn archives(bytes: &[u8]) {
     } else {
         crate::backup::fuzzing::archive(&packed, &into);
     }
-    // Nothing was written but below the one folder.
+    // Nothing was written outside the target directory.
     let outside: Vec<_> = all_below(&around).into_iter().filter(|path| !path.starts_with("into")).collect();
     assert_eq!(outside, [Path::new("beside")]);
-    assert_eq!(std::fs::read(around.join("beside")).expect("it is there"), b"beside");
+    assert_eq!(std::fs::read(around.join("beside")).expect("the file still exists"), b"beside");
 }
 
-/// Entries with checksums that fit, which no fuzzer guesses: each block that has the mark of a header gets its own.
+/// Writes a valid checksum, which a fuzzer cannot guess, into each block that has the tar header magic.
 fn tar(content: &[u8]) -> Vec<u8> {
     let mut tar = content.to_vec();
     tar.resize(tar.len().next_multiple_of(512) + 1024, 0);
@@ -214,10 +213,10 @@ fn tar(content: &[u8]) -> Vec<u8> {
 pub(super) fn gzip(content: &[u8]) -> Vec<u8> {
     use std::io::Write as _;
     let mut packer = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
-    packer.write_all(content).and_then(|()| packer.finish()).expect("memory takes it")
+    packer.write_all(content).and_then(|()| packer.finish()).expect("writing to memory cannot fail")
 }
 
-/// For targets that need a digest that fits.
+/// For targets that need a valid digest.
 pub(super) fn digest(bytes: &[u8]) -> [u8; 32] {
     Sha256::of(bytes).0
 }

@@ -1,4 +1,4 @@
-//! What hosts tell: the probe's answer, the answers of scripts, the texts that a member is set up by.
+//! Targets for data from hosts: probe output, script output and member configuration.
 
 use std::path::Path;
 
@@ -17,17 +17,17 @@ use crate::view::{Style, plan_text, refusals_text};
 
 use super::{choose, fit_to_be_shown, harmless, parts};
 
-/// A member that somebody else installed, as a probe tells of it. `#` is its number.
+/// The probe output for an adopted member. `#` is the member's number.
 const HOST: &str = include_str!("host.txt");
 
-/// The answer of a probe: 0 from a host with systemd, 1 from one with plain processes, 2 as it is. Of the first two the
-/// input is made of lines with `@` and what stands in base64 after them, in plain.
+/// Probe output: 0 from a systemd host, 1 from a host with plain processes, 2 raw. For the first two, the input has `@`
+/// lines, each followed by content that is not yet base64-encoded.
 pub fn probe(bytes: &[u8]) {
     doors::wal(bytes);
     let _ = planned(bytes);
 }
 
-/// The same; the plan that is made of it.
+/// Like [`probe`], but returns the resulting plan.
 pub(super) fn planned(bytes: &[u8]) -> Option<Plan> {
     let (kind, content) = choose(bytes, 3)?;
     let mut declared = cluster("3.2.32", &["m1", "m2", "m3"].map(str::to_owned));
@@ -38,17 +38,17 @@ pub(super) fn planned(bytes: &[u8]) -> Option<Plan> {
     let facts = doors::host(&output, &declared.members[0], &declared.runtime, &KNOWLEDGE).ok()?;
     let others = [2, 3].map(|number| {
         doors::host(&encoded(&host(number)), &declared.members[number - 1], &declared.runtime, &KNOWLEDGE)
-            .expect("it is an answer")
+            .expect("the fixture is valid probe output")
     });
     decide(&declared, facts, others)
 }
 
-/// What is told of the host of a member of that number.
+/// Returns the unencoded probe output for the member with this number.
 pub(super) fn host(number: usize) -> Vec<u8> {
     HOST.replace('#', &number.to_string()).replace("\\0", "\0").into_bytes()
 }
 
-/// What the probe would print.
+/// Encodes the content as the probe would print it.
 fn encoded(content: &[u8]) -> Vec<u8> {
     let mut out = format!("@begin {} 1\n", doors::NONCE).into_bytes();
     let mut blob: Option<Vec<u8>> = None;
@@ -75,17 +75,17 @@ fn encoded(content: &[u8]) -> Vec<u8> {
     out
 }
 
-/// A plan is made from it, or there are reasons why not; both can be shown, and what was seen can be stored.
+/// Checks that the facts can be stored, and that they lead to a plan or to refusals that display safely.
 fn decide(declared: &Cluster, facts: HostFacts, others: [HostFacts; 2]) -> Option<Plan> {
-    let stored = serde_json::to_string(&facts).expect("facts are stored");
-    // Some of it is of one look alone.
+    let stored = serde_json::to_string(&facts).expect("facts serialize");
+    // Some fields are transient, and are not stored.
     let mut kept = HostFacts { ended: None, held_by: None, ..facts.clone() };
     if let Some(member) = &mut kept.member {
         member.files.clear();
         member.restart = Default::default();
         (member.environment_unread, member.binary.unseen, member.started_by_other) = (false, false, false);
     }
-    assert_eq!(serde_json::from_str::<HostFacts>(&stored).expect("and read back"), kept);
+    assert_eq!(serde_json::from_str::<HostFacts>(&stored).expect("a plan deserializes"), kept);
     let hosts = std::iter::once(facts).chain(others).enumerate();
     let inventory = Inventory {
         places_here: Vec::new(),
@@ -119,8 +119,8 @@ fn decide(declared: &Cluster, facts: HostFacts, others: [HostFacts; 2]) -> Optio
         Ok(plan) => {
             fit_to_be_shown(&plan_text(&plan, Style::plain(80)));
             fit_to_be_shown(&crate::view::verbose_plan_text(&plan, Style::plain(80)));
-            let text = serde_json::to_vec(&plan).expect("a plan is saved");
-            assert_eq!(serde_json::from_slice::<Plan>(&text).expect("and read back"), plan);
+            let text = serde_json::to_vec(&plan).expect("a plan serializes");
+            assert_eq!(serde_json::from_slice::<Plan>(&text).expect("a plan deserializes"), plan);
             Some(plan)
         }
         Err(refusals) => {
@@ -131,7 +131,7 @@ fn decide(declared: &Cluster, facts: HostFacts, others: [HostFacts; 2]) -> Optio
     }
 }
 
-/// What a healthy member of 3.1.20 answers; m2 leads.
+/// Returns the facts of a healthy 3.1.20 member. m2 is the leader.
 fn etcd(number: usize) -> EtcdFacts {
     EtcdFacts {
         member_id: member_id(number),
@@ -163,8 +163,8 @@ fn etcd(number: usize) -> EtcdFacts {
     }
 }
 
-/// Texts that a member is set up by: 0 a config file, 1 a unit (properties, command, variables, environment file), 2 a
-/// command line with its environment, 3 certificates, 4 a certificate without its wrapping.
+/// Member configuration: 0 a config file, 1 a unit (properties, command, variables, environment file), 2 a command line
+/// with its environment, 3 certificates, 4 a certificate without PEM encoding.
 pub fn member_texts(bytes: &[u8]) {
     let Some((kind, content)) = choose(bytes, 5) else { return };
     let lossy = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
@@ -187,7 +187,7 @@ pub fn member_texts(bytes: &[u8]) {
     }
 }
 
-/// What scripts and logins print: 0 lines of an answer, 1 an answer as it is, 2 a stream with noise before it, 3 a log.
+/// Output of scripts and logins: 0 response lines, 1 a raw response, 2 a stream with leading noise, 3 a log.
 pub fn scripts(bytes: &[u8]) {
     match choose(bytes, 4) {
         Some((0, content)) => {

@@ -1,13 +1,12 @@
-//! Fuzzing: one function for each kind of bytes that come from elsewhere, so that a fuzzer, or a test, can throw any at it.
+//! Fuzz targets: one function for each kind of external input, for use by a fuzzer or a test.
 //!
-//! In come bytes, as a person, a host, an etcd or a mirror might send them; nothing goes out. Each function hands them to
-//! the very functions of the product that read them, goes on with what was read as far as it can go without a host, and
-//! panics where what must always hold does not. Never part of the product: compiled for tests, and with the feature
-//! `fuzz` for the targets under `tests/fuzz`.
+//! Each target takes bytes that a user, a host, etcd or a mirror might send. It passes them to the product's own
+//! parsers, processes the result as far as possible without a host, and panics if an invariant is violated. The module
+//! is compiled only for tests, and with the `fuzz` feature for the targets in `tests/fuzz`.
 //!
-//! Where a format has something in it that no fuzzer guesses (a digest, a checksum, base64), the function writes it, and
-//! takes the rest from the bytes. Where one target has several kinds of input, the first byte says which: `0`, `1`, ….
-//! Several texts in one input stand between lines of `=====`.
+//! If a format has parts that a fuzzer cannot guess (a digest, a checksum, base64), the target generates them and takes
+//! the rest from the input. If a target has several kinds of input, the first byte selects one: `0`, `1`, …. Lines of
+//! `=====` separate multiple texts in one input.
 
 mod common;
 mod etcd;
@@ -26,17 +25,17 @@ pub use files::{archives, journal, plan_file, records};
 pub use hosts::{member_texts, probe, scripts};
 pub use spec::{layout, spec};
 
-/// Runs one by its name.
+/// Runs the named target.
 #[cfg(test)]
 fn run(target: &str, bytes: &[u8]) {
     let found = TARGETS.iter().find(|(name, _)| *name == target);
     found.unwrap_or_else(|| panic!("no target {target}")).1(bytes);
 }
 
-/// What is done with one input.
+/// A fuzz target.
 pub type Target = fn(&[u8]);
 
-/// All of them, by the names that their corpora have.
+/// All targets, by the name of their corpus.
 pub const TARGETS: [(&str, Target); 12] = [
     ("archives", archives),
     ("connections", connections),

@@ -1,6 +1,6 @@
-//! Inputs to begin with that no person would write: made by what writes such things. `cargo test --lib fuzzing::seeds -- --ignored`
-//! puts them into the folder that `QUORATE_FUZZ_SEEDS` names, one folder a target. What a fuzzer made of them is kept under
-//! `tests/fuzz/corpus`.
+//! Generates the seed inputs that are impractical to write by hand. `cargo test --lib fuzzing::seeds -- --ignored`
+//! writes them to the directory in `QUORATE_FUZZ_SEEDS`, with one subdirectory per target. The corpus that the fuzzer
+//! derives from them is in `tests/fuzz/corpus`.
 
 use crate::execute::event::Event;
 use crate::state::Holder;
@@ -57,7 +57,7 @@ fn records() -> Vec<Seed> {
     texts.into_iter().enumerate().map(seed).collect()
 }
 
-/// Entries of a tar, each a name, its kind and what it holds.
+/// Builds a tar from (name, type, content) entries.
 fn tar(entries: &[(&str, tar::EntryType, &[u8])]) -> Vec<u8> {
     let mut out = Vec::new();
     for (name, kind, content) in entries {
@@ -136,7 +136,7 @@ fn they_get_as_far_as_a_plan_and_an_answer() {
     assert_eq!(plan.members_changed(), 3);
     let refused = |bytes: &[u8]| bytes.starts_with(b"3");
     for bytes in crate::etcd::fuzzing::seeds() {
-        // To read all keys it would have to say another page after the first.
+        // This seed repeats its first page, so reading all keys cannot succeed.
         let circles = bytes[1] == b':';
         assert_eq!(
             super::etcd::answered(&bytes),
@@ -154,7 +154,7 @@ fn what_is_packed_among_them_comes_out() {
         super::common::all_below(&super::common::left("archive"))
     };
     let out: Vec<_> = archives().iter().map(|(_, _, bytes)| into(bytes).len()).collect();
-    // `beside`, `into`, and three programs, or `member` with two folders and a file in each.
+    // `beside`, `into`, and either three programs or `member` with two directories of one file each.
     assert_eq!(out, [5, 5, 2, 7, 7, 5]);
 }
 

@@ -1,4 +1,4 @@
-//! Specs, and their layout.
+//! Targets for loading and formatting specs.
 
 use crate::spec::{Diagnostic, Diagnostics, GivenOnLine, Inputs, Loaded, Severity, format, load};
 use crate::view::{Style, diagnostics_json, diagnostics_text, escape_lines};
@@ -6,11 +6,11 @@ use crate::view::{Style, diagnostics_json, diagnostics_text, escape_lines};
 use super::common::fit_as_json;
 use super::{fit_to_be_shown, parts, scratch};
 
-/// Too short, or made of what stands in its place: it may be in a message by chance.
+/// Shorter secrets could appear in a message by chance, as could parts of the redaction placeholder.
 const SHORTEST_SECRET: usize = 8;
 
-/// A spec, and after `=====` each: values for its variables in HCL, in JSON, on the command line (`-var x=…`), and in
-/// the environment (`QUORATE_VAR_x`).
+/// A spec, followed by its variable values in HCL, in JSON, on the command line (`-var x=…`) and in the environment
+/// (`QUORATE_VAR_x`). Lines of `=====` separate them.
 pub fn spec(bytes: &[u8]) {
     let dir = scratch("spec");
     let put = |name: &str, text: &[u8]| std::fs::write(dir.join(name), text).expect("a file can be written");
@@ -43,9 +43,9 @@ fn judge(result: Result<Loaded, Diagnostics>, from: &[u8]) {
                 without_secrets(warning, &loaded.secrets);
             }
             for cluster in &loaded.spec.clusters {
-                let text = serde_json::to_string(cluster).expect("a cluster is stored in plans");
+                let text = serde_json::to_string(cluster).expect("a cluster serializes");
                 assert_eq!(
-                    &serde_json::from_str::<crate::spec::model::Cluster>(&text).expect("and read back"),
+                    &serde_json::from_str::<crate::spec::model::Cluster>(&text).expect("a cluster deserializes"),
                     cluster
                 );
             }
@@ -57,12 +57,12 @@ fn judge(result: Result<Loaded, Diagnostics>, from: &[u8]) {
     }
 }
 
-/// What quorate says where it is at a loss itself.
+/// The text that marks an internal error in a diagnostic.
 const OURS: &str = "mistake in quorate";
 
 fn shown(diagnostics: &[Diagnostic], from: &[u8]) {
     let all = || diagnostics.iter().map(|one| one as &dyn miette::Diagnostic);
-    // libFuzzer reads our own words out of the comparison below, and writes them into specs.
+    // libFuzzer learns this text from the comparison below, and inserts it into specs.
     let quoted = String::from_utf8_lossy(from).contains(OURS);
     for one in diagnostics {
         assert!(quoted || !one.detail.contains(OURS), "{one:?}");
@@ -82,7 +82,7 @@ fn without_secrets(diagnostic: &Diagnostic, secrets: &[String]) {
     }
 }
 
-/// A text that is laid out. Its meaning stays, and to lay it out again changes nothing.
+/// Text to format. Formatting must preserve its meaning and be idempotent.
 pub fn layout(bytes: &[u8]) {
     let Ok(text) = std::str::from_utf8(bytes) else { return };
     let once = match format(text) {
@@ -93,7 +93,7 @@ pub fn layout(bytes: &[u8]) {
             return;
         }
     };
-    assert_eq!(format(&once).as_deref(), Ok(once.as_str()), "of {text:?}");
+    assert_eq!(format(&once).as_deref(), Ok(once.as_str()), "input: {text:?}");
     let read = |text: &str| {
         let dir = scratch("layout");
         std::fs::write(dir.join("main.hcl"), text).expect("a file can be written");

@@ -1,4 +1,4 @@
-//! The kept corpora, run as plain tests; and that the targets get as far as they say.
+//! Runs the stored corpora as ordinary tests, and checks the fuzzing helpers.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -15,7 +15,7 @@ fn what_is_kept_of_each_corpus_holds() {
         let mut inputs = 0;
         for entry in std::fs::read_dir(corpus().join(target)).unwrap_or_else(|error| panic!("{target}: {error}")) {
             let path = entry.unwrap().path();
-            // Said before, so that a failure names its input.
+            // Print the path first, so that a failure identifies its input.
             println!("{}", path.display());
             run(target, &std::fs::read(&path).unwrap());
             inputs += 1;

@@ -1,22 +1,22 @@
-//! What is run on a host.
+//! Commands and scripts to run on a host.
 
 use std::time::Duration;
 
 use crate::units::Bytes;
 
-/// Most bytes of standard output that are kept of one command.
+/// The maximum amount of stdout that is kept for one command.
 pub const OUTPUT_LIMIT: Bytes = Bytes::mebi(16);
 
-/// Most bytes of standard error that are kept of one command: its end.
+/// The maximum amount of stderr that is kept for one command, counted from the end.
 pub const STDERR_LIMIT: usize = 64 * 1024;
 
-/// What a command may take where nothing else is said.
+/// The default timeout of a command.
 pub(super) const DEADLINE: Duration = Duration::from_secs(30);
 
-/// One command: a program and its arguments, never shell text. It runs with `LC_ALL=C`.
+/// A program and its arguments, never shell text. It runs with `LC_ALL=C`.
 ///
-/// It is over when it has ended and its standard output and error are closed. A program that stays in the background
-/// must have them redirected, or its starter runs into the deadline.
+/// A command is complete when it has exited and its stdout and stderr are closed. A background program must have them
+/// redirected, or the command that started it times out.
 #[derive(Debug, Clone)]
 pub struct Command {
     pub program: String,
@@ -26,12 +26,13 @@ pub struct Command {
     pub deadline: Duration,
 }
 
-/// As whom a command runs.
+/// The account that a command runs as.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Privilege {
-    /// As the user that logged in.
+    /// The login user.
     Login,
-    /// As the connection's `become` says: through `sudo -n`, or as the login user where none is declared.
+    /// The account that the connection's `become` selects: root through `sudo -n`, or the login user if `become` is not
+    /// set.
     Elevated,
 }
 
@@ -65,10 +66,10 @@ impl Command {
     }
 }
 
-/// A constant POSIX sh script, part of this program. Values reach it only as arguments.
+/// A constant POSIX sh script that is compiled into this program. Values reach it only as arguments.
 ///
-/// Its standard input is `/dev/null`. It is read whole before its first line runs, so a connection that is cut while
-/// it is sent runs nothing of it.
+/// Its stdin is `/dev/null`. It is read completely before its first line runs, so nothing runs if the connection is
+/// lost while it is being sent.
 #[derive(Debug, Clone, Copy)]
 pub struct Script {
     /// For messages: `probe`, `swap`, …
@@ -78,14 +79,14 @@ pub struct Script {
     pub deadline: Duration,
 }
 
-/// How a command ended.
+/// The result of a command.
 #[derive(Debug, Clone)]
 pub struct Output {
-    /// Exit code; 127 when the program was not found; `None` when a signal ended it. (Some login shells turn a signal
-    /// into a code of 128 and the signal's number.)
+    /// The exit code: 127 if the program was not found, and `None` if a signal ended it. Some login shells report a
+    /// signal as 128 plus its number.
     pub status: Option<i32>,
     pub stdout: Vec<u8>,
-    /// The end of it, at most 64 KiB.
+    /// The last 64 KiB at most.
     pub stderr: Vec<u8>,
 }
 

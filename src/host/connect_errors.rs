@@ -1,10 +1,10 @@
-//! What ssh and sudo say when they refuse, told apart, each with its fix. Pure: text in, words for a person out.
+//! Classifies the error messages of ssh and sudo, and gives each a hint. These are pure functions of the text.
 
 use super::error::{last_line, shown};
 use crate::spec::model::{Become, Ssh};
 use crate::units::shell_words;
 
-/// Why there is no connection, or no way to run anything on it, and what to do.
+/// Why there is no connection, or nothing can run on it, with a hint.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Trouble {
     pub reason: String,
@@ -17,12 +17,12 @@ impl Trouble {
     }
 }
 
-/// Whether an `ssh` did not connect because of the host's key.
+/// Whether `ssh` failed to connect because of the host key.
 pub(super) fn is_of_host_key(log: &str) -> bool {
     log.contains("Host key verification failed") || log.contains("and you have requested strict checking")
 }
 
-/// Reads the log of an `ssh` that did not connect.
+/// Explains the log of an `ssh` that failed to connect.
 pub(super) fn explain(ssh: &Ssh, log: &str) -> Trouble {
     let by_hand = by_hand(ssh);
     let has = |text: &str| log.contains(text);
@@ -33,46 +33,56 @@ pub(super) fn explain(ssh: &Ssh, log: &str) -> Trouble {
     if has("REMOTE HOST IDENTIFICATION HAS CHANGED") || has("has changed and you have requested strict checking") {
         let offending = if has("Offending") { format!(" ({})", line_with("Offending")) } else { String::new() };
         return Trouble::new(
-            format!("the host key has changed{offending}: another machine answers there, or it was installed anew"),
-            format!("find out which; only if it was installed anew: `{}`, then `{by_hand}` once", forget_key(ssh, log)),
+            format!(
+                "the host key has changed{offending}: a different machine has that address, or the host was \
+                 reinstalled"
+            ),
+            format!(
+                "find out which; only if it was reinstalled, run `{}`, then `{by_hand}` once",
+                forget_key(ssh, log)
+            ),
         );
     }
     if has("Host key verification failed") || has("host key is known for") {
         return Trouble::new(
-            "the host key is unknown: this machine has never talked to that host",
-            format!("compare the key's fingerprint with the host's, and accept it: `{by_hand}` once"),
+            "the host key is unknown: this machine has never connected to that host",
+            format!("run `{by_hand}` once, compare the key's fingerprint with the host's, and accept it"),
         );
     }
     if has("UNPROTECTED PRIVATE KEY FILE") {
         return Trouble::new(
-            "the private key file can be read by others, so ssh does not use it",
-            "`chmod 600` that file",
+            "the private key file is readable by others, so ssh ignores it",
+            "run `chmod 600` on that file",
         );
     }
     if has("Too many authentication failures") {
         return Trouble::new(
             "the host gave up after too many keys (Too many authentication failures)",
-            "name the right one: `identity_file` in the connection, or IdentityFile in ~/.ssh/config",
+            "select the right key with `identity_file` in the connection, or IdentityFile in ~/.ssh/config",
         );
     }
     if has("Permission denied") {
         let refused = line_with("Permission denied");
         return match &ssh.identity_file {
             Some(file) if !file.exists() => Trouble::new(
-                format!("the identity file {} is not there, and no other key was accepted ({refused})", file.display()),
+                format!(
+                    "the identity file {} does not exist, and no other key was accepted ({refused})",
+                    file.display()
+                ),
                 "correct `identity_file`",
             ),
             _ => Trouble::new(
-                format!("the host accepts none of our keys for this user ({refused})"),
+                format!("the host accepts none of the offered keys for this user ({refused})"),
                 format!(
-                    "put a public key into that user's authorized_keys, or unlock it with ssh-add; test: `{by_hand}`"
+                    "add a public key to that user's authorized_keys, or unlock your key with ssh-add; test with \
+                     `{by_hand}`"
                 ),
             ),
         };
     }
     explain_network(ssh, &by_hand, &has, &line_with).unwrap_or_else(|| {
-        let said = last_line(log.as_bytes()).unwrap_or_else(|| "it said nothing".into());
-        Trouble::new(format!("ssh ended: {said}"), format!("see what `{by_hand}` says"))
+        let said = last_line(log.as_bytes()).unwrap_or_else(|| "no output".into());
+        Trouble::new(format!("ssh exited: {said}"), format!("run `{by_hand}` to see the error"))
     })
 }
 
@@ -85,31 +95,33 @@ fn explain_network(
     if has("Could not resolve hostname") {
         return Some(Trouble::new(
             line_with("Could not resolve hostname"),
-            "correct the name, or give the address as a number; an alias must stand in ~/.ssh/config",
+            "correct the name, or use an IP address; an alias must be defined in ~/.ssh/config",
         ));
     }
     if has("Connection refused") {
-        let fix = "see that sshd runs on the host, and that the port is right";
+        let fix = "check that sshd is running on the host, and that the port is correct";
         return Some(Trouble::new(
-            format!("{}: the host is up, nothing listens there", line_with("Connection refused")),
+            format!("{}: the host is up, but nothing listens on that port", line_with("Connection refused")),
             fix,
         ));
     }
     for (sign, meaning) in [
-        ("No route to host", "the network knows no way there, or the host is down"),
-        ("Network is unreachable", "this machine has no network that leads there"),
-        ("timed out", "no answer: the host is down, or a firewall drops what is sent"),
+        ("No route to host", "the network has no route to it, or the host is down"),
+        ("Network is unreachable", "this machine has no route to that network"),
+        ("timed out", "no response: the host is down, or a firewall drops the packets"),
     ] {
         if has(sign) {
             let timeout = ssh.connect_timeout;
             let fix = format!(
-                "see that the host is up and port 22 or the declared one is open (waited {timeout}); test: `{by_hand}`"
+                "check that the host is up and that port 22 or the declared port is open (waited {timeout}); test \
+                 with `{by_hand}`"
             );
             return Some(Trouble::new(format!("{}: {meaning}", line_with(sign)), fix));
         }
     }
     if has("Unable to negotiate") || has("no matching") {
-        let fix = "an old sshd: allow its algorithm for this host in ~/.ssh/config (HostKeyAlgorithms, KexAlgorithms), or update it";
+        let fix = "update the old sshd, or allow its algorithm for this host in ~/.ssh/config (HostKeyAlgorithms, \
+             KexAlgorithms)";
         return Some(Trouble::new(line_with("no matching"), fix));
     }
     if has("Bad configuration option") || has("Bad owner or permissions") || has("Can't open user config file") {
@@ -121,54 +133,51 @@ fn explain_network(
     if has("Connection reset") || has("Connection closed") {
         let sign = if has("Connection reset") { "Connection reset" } else { "Connection closed" };
         let fix =
-            "the host answered and hung up: see sshd's log there (MaxStartups, AllowUsers, access lists, fail2ban)";
+            "the host closed the connection: check sshd's log there (MaxStartups, AllowUsers, access lists, fail2ban)";
         return Some(Trouble::new(line_with(sign), fix));
     }
     None
 }
 
-/// Reads what came before a command's mark when the mark never came: why it was not started.
+/// Explains why a command did not start, from the output that arrived instead of its start marker.
 pub(super) fn explain_not_started(become_: Become, status: Option<i32>, stdout: &[u8], stderr: &[u8]) -> Trouble {
     let errors = String::from_utf8_lossy(stderr);
-    let said = last_line(stderr).or_else(|| last_line(stdout)).unwrap_or_else(|| "it said nothing".into());
+    let said = last_line(stderr).or_else(|| last_line(stdout)).unwrap_or_else(|| "no output".into());
     if become_ == Become::Sudo
         && let Some(trouble) = explain_sudo(&errors, &said)
     {
         return trouble;
     }
-    let ended = status.map_or_else(|| "by a signal".to_owned(), |code| format!("with exit code {code}"));
+    let ended = status.map_or_else(|| "on a signal".to_owned(), |code| format!("with code {code}"));
     Trouble::new(
-        format!("the account's login shell ended {ended} before it ({said})"),
-        "give the account a shell such as /bin/sh, and see that no forced command or rc file ends the session",
+        format!("the account's login shell exited {ended} before running it ({said})"),
+        "give the account a shell such as /bin/sh, and check that no forced command or rc file ends the session",
     )
 }
 
 fn explain_sudo(errors: &str, said: &str) -> Option<Trouble> {
     let has = |text: &str| errors.contains(text);
-    let allow = "let the user run everything without a password (`USER ALL=(ALL) NOPASSWD: ALL` in a file in /etc/sudoers.d), \
-                 or connect as root without `become`";
+    let allow = "allow the user to run everything without a password (`USER ALL=(ALL) NOPASSWD: ALL` in a file in \
+         /etc/sudoers.d), or connect as root without `become`";
     if has("password is required") || has("to read the password") || has("authentication is required") {
-        return Some(Trouble::new("sudo wants a password", allow));
+        return Some(Trouble::new("sudo requires a password", allow));
     }
     if has("may not run sudo") || has("not in the sudoers file") || has("not allowed to") {
-        return Some(Trouble::new(format!("sudo does not let this user ({said})"), allow));
+        return Some(Trouble::new(format!("sudo does not allow this user ({said})"), allow));
     }
     if has("must have a tty") {
         return Some(Trouble::new(
-            "sudo wants a terminal (requiretty)",
-            "take `requiretty` out of sudoers for this user",
+            "sudo requires a terminal (requiretty)",
+            "remove `requiretty` from sudoers for this user",
         ));
     }
     if has("sudo: not found") || has("sudo: command not found") || (has("sudo") && has("No such file or directory")) {
-        return Some(Trouble::new(
-            "there is no sudo on the host",
-            "install sudo, or connect as root and leave `become` out",
-        ));
+        return Some(Trouble::new("there is no sudo on the host", "install sudo, or connect as root without `become`"));
     }
     has("sudo: ").then(|| Trouble::new(format!("sudo refused: {said}"), "try `sudo -n true` as that user on the host"))
 }
 
-/// The same connection as a person would make it.
+/// Returns the `ssh` command that a user would type for the same connection.
 fn by_hand(ssh: &Ssh) -> String {
     let mut words = vec!["ssh".to_owned()];
     for (flag, file) in [("-F", &ssh.config_file), ("-i", &ssh.identity_file)] {
@@ -189,8 +198,8 @@ fn by_hand(ssh: &Ssh) -> String {
     shell_words(&words)
 }
 
-/// Takes the host's key out of known_hosts. Ssh says by what name it stands there, with the port or alias of its own
-/// configuration, and in which file.
+/// Returns the command that removes the host's key from known_hosts. ssh's log names the file and the entry, which may
+/// include a port or alias from ssh's own configuration.
 fn forget_key(ssh: &Ssh, log: &str) -> String {
     let told = log.lines().find_map(|line| {
         line.trim().strip_prefix("Host key for ")?.strip_suffix(" has changed and you have requested strict checking.")
@@ -247,9 +256,9 @@ mod tests {
                 "unknown",
                 "`ssh -p 2222 deploy@10.0.0.11` once",
             ),
-            ("deploy@10.0.0.11: Permission denied (publickey).\n", "none of our keys", "authorized_keys"),
-            ("ssh: connect to host 10.0.0.11 port 2222: Connection refused\n", "nothing listens", "sshd runs"),
-            ("ssh: connect to host 10.0.0.11 port 2222: No route to host\n", "no way there", "is up"),
+            ("deploy@10.0.0.11: Permission denied (publickey).\n", "none of the offered keys", "authorized_keys"),
+            ("ssh: connect to host 10.0.0.11 port 2222: Connection refused\n", "nothing listens", "sshd is running"),
+            ("ssh: connect to host 10.0.0.11 port 2222: No route to host\n", "no route to it", "is up"),
             ("ssh: connect to host 10.0.0.11 port 2222: Connection timed out\n", "firewall", "waited 5s"),
             ("Connection timed out during banner exchange\n", "firewall", "waited 5s"),
             ("ssh: Could not resolve hostname m1: Name or service not known\n", "resolve hostname m1", "alias"),
@@ -260,7 +269,7 @@ mod tests {
             ),
             ("/h/.ssh/config: line 3: Bad configuration option: hots\n", "line 3", "configuration file"),
             ("kex_exchange_identification: Connection closed by remote host\n", "closed", "sshd's log"),
-            ("", "it said nothing", "ssh -p 2222"),
+            ("", "no output", "ssh -p 2222"),
         ] {
             let trouble = explain(&ssh(), log);
             assert!(trouble.reason.contains(reason), "{log}: {trouble:?}");
@@ -273,7 +282,7 @@ mod tests {
         for (errors, reason) in [
             ("sudo: a password is required\n", "password"),
             ("sudo: interactive authentication is required\n", "password"),
-            ("deploy is not in the sudoers file.\n", "does not let"),
+            ("deploy is not in the sudoers file.\n", "does not allow"),
             ("sudo: sorry, you must have a tty to run sudo\n", "terminal"),
             ("env: 'sudo': No such file or directory\n", "no sudo"),
             ("sudo: unable to allocate pty\n", "refused"),

@@ -1,4 +1,5 @@
-//! The folder of one connection's control socket: private, short enough for a socket path, swept when left behind.
+//! The directory for one connection's control socket. It is private, short enough for a socket path, and removed by a
+//! later run if it is left behind.
 
 use std::io;
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, PermissionsExt};
@@ -11,22 +12,23 @@ use tempfile::TempDir;
 use super::framing::RemoteProcess;
 use super::plain_path::is_plain;
 
-/// Names inside the folder.
+/// File names inside the directory.
 pub(super) const SOCKET: &str = "master";
 pub(super) const LOG: &str = "log";
-/// Whose folder it is: `/proc/PID/stat` of the controller.
+/// The file that identifies the directory's owner: a copy of the controller's `/proc/PID/stat`.
 const OWNER: &str = "owner";
 
 const PREFIX: &str = "quorate-ssh-";
 
-/// A Unix socket's path may have 107 bytes; ssh makes its own under a longer name first, by 17 bytes.
+/// A Unix socket path is limited to 107 bytes, and ssh first creates its socket under a name that is 17 bytes longer.
 const LONGEST_SOCKET_PATH: usize = 107 - 17;
 
-/// A folder that names no owner for longer than this has none.
+/// A directory that has had no owner file for this long is abandoned.
 const NAMELESS: Duration = Duration::from_secs(60);
 
-/// Makes a fresh folder (0700) in `parent`, or in the system's folder for temporary files where `parent` cannot be
-/// written, or its path is too long for a socket or not plain. Folders that dead controllers left there are removed first.
+/// Creates a new directory (0700) in `parent`. Falls back to the system's temporary directory if `parent` is not
+/// writable, or its path is too long for a socket or has special characters. Directories that dead controllers left
+/// there are removed first.
 pub(super) fn create(parent: &Path) -> io::Result<TempDir> {
     create_below(parent).or_else(|_| create_below(&std::env::temp_dir())).or_else(|_| create_in(Path::new("/tmp")))
 }
@@ -55,7 +57,8 @@ fn create_in(parent: &Path) -> io::Result<TempDir> {
     Ok(dir)
 }
 
-/// Removes folders of ours whose master is gone. What cannot be removed is left: it is only clutter.
+/// Removes this user's directories whose SSH master is gone. Errors are ignored, because the directories are only
+/// clutter.
 fn sweep(parent: &Path) {
     let Ok(entries) = std::fs::read_dir(parent) else { return };
     let own = std::fs::metadata("/proc/self").map(|meta| meta.uid()).ok();
@@ -68,7 +71,8 @@ fn sweep(parent: &Path) {
     }
 }
 
-/// Neither a master answers there, nor is the controller alive that made it (its ssh may still be connecting).
+/// Whether no master responds there and the controller that created it has exited. A live controller's ssh may still be
+/// connecting.
 fn is_dead(dir: &Path) -> bool {
     UnixStream::connect(dir.join(SOCKET)).is_err() && !owner_is_alive(dir)
 }
@@ -76,7 +80,7 @@ fn is_dead(dir: &Path) -> bool {
 fn owner_is_alive(dir: &Path) -> bool {
     let process = |path: &Path| std::fs::read_to_string(path).ok().and_then(|stat| RemoteProcess::parse(stat.trim()));
     let Some(owner) = process(&dir.join(OWNER)) else {
-        // Its owner's name may be about to be written.
+        // The owner file may be about to be written.
         let age = std::fs::metadata(dir).and_then(|meta| meta.modified()).map(|made| made.elapsed());
         return !matches!(age, Ok(Ok(age)) if age > NAMELESS);
     };
@@ -102,7 +106,7 @@ mod tests {
         drop(UnixListener::bind(dead.join(SOCKET)).unwrap());
         drop(UnixListener::bind(foreign.join(SOCKET)).unwrap());
         std::fs::copy("/proc/self/stat", starting.join(OWNER)).unwrap();
-        // A process id that was given to somebody else since.
+        // A PID that has since been reused.
         let stat = std::fs::read_to_string("/proc/self/stat").unwrap();
         let (kept, started) = stat.trim().rsplit_once(") ").unwrap();
         let mut fields: Vec<&str> = started.split(' ').collect();

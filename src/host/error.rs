@@ -1,4 +1,4 @@
-//! What goes wrong between quorate and a host. Every message names the host and what was tried.
+//! Errors between quorate and a host. Every message names the host and what was attempted.
 
 use std::time::Duration;
 
@@ -7,28 +7,30 @@ use crate::units::Hinted;
 
 #[derive(Debug, thiserror::Error)]
 pub enum HostError {
-    /// No connection could be made. Nothing was run.
+    /// The connection failed. Nothing was run.
     #[error("{host}: cannot connect: {reason}")]
     Connect { host: String, reason: String, fix: String },
-    /// Logged in, but the account cannot run commands as declared: no shell, no sudo. Nothing was run.
+    /// The login succeeded, but the account cannot run commands as declared, because it lacks a shell or sudo. Nothing
+    /// was run.
     #[error("{host}: `{command}` was not run: {reason}")]
     Access { host: String, command: String, reason: String, fix: String },
-    /// The connection was lost while the command ran, and made again; what was left of the command there was told to
-    /// end. What it did is not known: run it again if it can be, or look before deciding anything.
+    /// The connection was lost while the command ran, and was reestablished. Whatever remained of the command was asked
+    /// to stop. Its effect is unknown: run it again if that is safe, or observe the host before deciding.
     #[error("{host}: the connection was lost during `{command}`: {reason}")]
     Interrupted { host: String, command: String, reason: String },
-    /// The connection is gone, and could not be made again in time. Whether the command did anything is not known.
+    /// The connection was lost, and could not be reestablished in time. It is unknown whether the command had any
+    /// effect.
     #[error("{host}: the connection was lost during `{command}`: {reason}")]
     Lost { host: String, command: String, reason: String },
-    /// The command was told to end, where that was possible. Whether it took effect is not known.
-    #[error("{host}: `{command}` did not end, or left its output open, within {deadline:?}")]
+    /// The command timed out and, if possible, was asked to stop. It is unknown whether it took effect.
+    #[error("{host}: `{command}` did not exit and close its output within {deadline:?}")]
     Deadline { host: String, command: String, deadline: Duration },
-    #[error("{host}: `{command}` printed more than is accepted")]
+    #[error("{host}: `{command}` exceeded the output limit")]
     TooMuchOutput { host: String, command: String },
     /// Nothing was run.
     #[error("{host}: cannot start `{command}`: {reason}")]
     Start { host: String, command: String, reason: String },
-    #[error("{host}: nothing answers on {address}:{port}: {reason}")]
+    #[error("{host}: cannot connect to {address}:{port}: {reason}")]
     Dial { host: String, address: String, port: u16, reason: String },
     #[error("{host}: {path}: {reason}")]
     Transfer { host: String, path: String, reason: String },
@@ -39,23 +41,20 @@ impl Hinted for HostError {
         let hint: &str = match self {
             Self::Connect { fix, .. } => fix,
             Self::Access { fix, .. } => fix,
-            Self::Lost { .. } => {
-                "see that the host is up and reachable, then \
-         go on"
-            }
+            Self::Lost { .. } => "check that the host is up and reachable, then continue",
             _ => return Vec::new(),
         };
         vec![hint.to_owned()]
     }
 }
 
-/// Why a connection went, and why it could not be made again.
+/// Joins the reason why a connection was lost with the reason why reconnecting failed.
 pub(super) fn not_again(reason: &str, trouble: &Trouble) -> String {
     format!("{reason}; {}", trouble.reason)
 }
 
-/// Text that a host sent, made safe to show: one line, no control characters, no marks that turn the direction of
-/// writing, at most 300 characters.
+/// Sanitizes text from a host for display: one line of at most 300 characters, with control characters and bidi marks
+/// escaped.
 pub(super) fn shown(bytes: &[u8]) -> String {
     const MOST: usize = 300;
     let text = String::from_utf8_lossy(bytes);
@@ -75,7 +74,7 @@ pub(super) fn shown(bytes: &[u8]) -> String {
     line
 }
 
-/// The last line of `bytes` that says anything, made safe to show.
+/// Returns the last non-blank line of `bytes`, sanitized for display.
 pub(super) fn last_line(bytes: &[u8]) -> Option<String> {
     let line = bytes.split(|&b| b == b'\n').rev().find(|line| !line.trim_ascii().is_empty())?;
     Some(shown(line))

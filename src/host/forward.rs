@@ -1,4 +1,4 @@
-//! Byte streams to what listens on a host, through the SSH connection that is open anyway.
+//! Byte streams to ports on a host, forwarded through the existing SSH connection.
 
 use std::collections::HashMap;
 use std::io;
@@ -18,7 +18,7 @@ use super::ssh::{SshLink, chain, read_log};
 use super::{ByteStream, Host, HostError, Link};
 use crate::units::Advised;
 
-/// Sockets of ours that lead to an address and port as the host sees them.
+/// The local sockets that forward to an address and port as the host sees them.
 #[derive(Default)]
 pub(super) struct Forwards(Mutex<HashMap<(String, u16), PathBuf>>);
 
@@ -29,7 +29,7 @@ impl Host {
         port: u16,
         deadline: Duration,
     ) -> Result<Box<dyn ByteStream>, HostError> {
-        // `[::1]` in a URL is `::1` to a socket.
+        // A socket address has no brackets, so `[::1]` from a URL becomes `::1`.
         let address = address.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).unwrap_or(address);
         let dial_error = |reason: String| HostError::Dial {
             host: self.label().to_owned(),
@@ -41,7 +41,7 @@ impl Host {
             match self.link() {
                 Link::Local => match TcpStream::connect((address, port)).await {
                     Ok(stream) => {
-                        // Small requests that wait for their answer: held back, each would cost some 40 ms.
+                        // With Nagle's algorithm, each small request would be delayed by about 40 ms.
                         stream.set_nodelay(true).map_err(|error| dial_error(error.to_string()))?;
                         Ok(Box::new(stream) as Box<dyn ByteStream>)
                     }
@@ -66,7 +66,7 @@ impl Host {
         };
         tokio::time::timeout(deadline, dial)
             .await
-            .unwrap_or_else(|_| Err(dial_error(format!("no answer within {deadline:?}"))))
+            .unwrap_or_else(|_| Err(dial_error(format!("no response within {deadline:?}"))))
     }
 
     async fn dial_through(&self, link: &SshLink, address: &str, port: u16) -> Result<Box<dyn ByteStream>, HostError> {
@@ -92,7 +92,7 @@ impl Host {
                             host: self.label().to_owned(),
                             address: address.to_owned(),
                             port,
-                            reason: format!("ssh makes no forward: {}", chain(&other)),
+                            reason: format!("ssh cannot set up the forward: {}", chain(&other)),
                         },
                     })?;
                     forwards.insert(key, path.clone());
@@ -108,8 +108,8 @@ impl Host {
     }
 }
 
-/// A stream through ssh. ssh takes it before it knows whether anything listens at the far end, so that nothing does is
-/// seen as an end before the first byte; here that becomes an error which says so.
+/// A stream through ssh. ssh accepts the connection before it knows whether anything listens at the far end, so a
+/// refusal looks like end of stream before the first byte. This wrapper turns that into an explicit error.
 struct Forwarded {
     stream: UnixStream,
     answered: bool,
@@ -124,9 +124,9 @@ impl Forwarded {
         let log = String::from_utf8_lossy(log.get(self.log_from..).unwrap_or_default()).into_owned();
         let reason = match log.lines().rev().find_map(|line| line.split_once("open failed: ")) {
             Some((_, why)) if why.contains("prohibited") => {
-                let message = format!("{}: sshd there does not allow forwards", shown(why.as_bytes()));
-                let hint = "let it: `AllowTcpForwarding local` in its sshd_config (for this \
-                     account alone, in a `Match User` block), and no PermitOpen that leaves out etcd's client port";
+                let message = format!("{}: sshd on the host does not allow forwarding", shown(why.as_bytes()));
+                let hint = "set `AllowTcpForwarding local` in its sshd_config (in a `Match User` block for just this \
+                     account), and check that no PermitOpen excludes etcd's client port";
                 Advised::new(message, hint).pack()
             }
             Some((_, why)) => shown(why.as_bytes()),

@@ -1,31 +1,32 @@
-//! The constant wrapper around every command, and the mark it prints first.
+//! The constant wrapper around every command, and the start marker that it prints.
 //!
-//! A login shell's rc file, a banner or sudo may print before the command does. The wrapper prints a random mark on
-//! both streams right before it becomes the command: what came before is noise, what comes after is the command's.
-//! A mark that never came means that the command never started, and the noise says why.
+//! A login shell's rc file, a banner or sudo may print before the command does. The wrapper prints a random marker on
+//! both streams just before it executes the command. Anything before the marker is noise, and anything after it is the
+//! command's output. If the marker never arrives, the command never started, and the noise shows why.
 
 use super::command::Privilege;
 use crate::spec::model::Become;
 
-/// `sh -c WRAPPER sh MARK PROGRAM ARGS…`. The mark's line on standard output carries `/proc/PID/stat`, by which the
-/// process can be found and ended later. No quote, backslash, newline or `!` stands in it, so any login shell passes it.
+/// Run as `sh -c WRAPPER sh MARK PROGRAM ARGS…`. The marker's line on stdout includes `/proc/PID/stat`, so that the
+/// process can be found and stopped later. The text has no single quote, backslash, newline or `!`, so any login shell
+/// passes it unchanged.
 const WRAPPER: &str = "LC_ALL=C; export LC_ALL; { read -r s < /proc/$$/stat; } 2> /dev/null; \
     echo \"$1 $s\"; echo \"$1\" >&2; shift; exec \"$@\"";
 
-/// Ends the process group of a command that was not done in time: TERM, and KILL two seconds later. Arguments: process
-/// id, its start time (a process id that was given to somebody else since is left alone), process group.
+/// Stops the process group of a command that timed out: TERM, then KILL two seconds later. The arguments are the PID,
+/// its start time (so that a reused PID is left alone), and the process group.
 pub(super) const STOP: &str = "[ -r /proc/$1/stat ] || exit 0; read -r s < /proc/$1/stat; s=${s##*) }; \
     set -- \"$1\" \"$2\" \"$3\" $s; [ \"${23}\" = \"$2\" ] || exit 0; kill -TERM \"-$3\"; i=0; \
     while [ $i -lt 20 ] && kill -0 \"-$3\" 2> /dev/null; do sleep 0.1; i=$((i+1)); done; \
     kill -KILL \"-$3\" 2> /dev/null; exit 0";
 
-/// Most bytes that a login shell may print before the command starts.
+/// The maximum output of a login shell before the command starts.
 const NOISE_LIMIT: usize = 64 * 1024;
 
-/// Most bytes of the line that the mark is on: `/proc/PID/stat` has a few hundred.
+/// The maximum length of the marker's line. `/proc/PID/stat` has a few hundred bytes.
 const MARK_LINE_LIMIT: usize = 4096;
 
-/// A word that nothing else on a host will print.
+/// A random token that nothing else on a host will print.
 #[derive(Debug, Clone)]
 pub(super) struct Mark(String);
 
@@ -46,12 +47,12 @@ impl Mark {
     }
 }
 
-/// The words to be run for a command.
+/// Returns the argument list that runs a command through the wrapper.
 pub(super) fn words(become_: Become, privilege: Privilege, mark: &Mark, program: &str, args: &[&str]) -> Vec<String> {
     prefixed(become_, privilege, &[&["sh", "-c", WRAPPER, "sh", mark.text(), program][..], args].concat())
 }
 
-/// `words`, run as the account that the privilege asks for.
+/// Prefixes `words` so that they run as the account that the privilege requires.
 pub(super) fn prefixed(become_: Become, privilege: Privilege, words: &[&str]) -> Vec<String> {
     let sudo: &[&str] = match (become_, privilege) {
         (Become::Sudo, Privilege::Elevated) => &["env", "LC_ALL=C", "sudo", "-n", "--"],
@@ -60,40 +61,40 @@ pub(super) fn prefixed(become_: Become, privilege: Privilege, words: &[&str]) ->
     sudo.iter().chain(words).map(|word| (*word).to_owned()).collect()
 }
 
-/// A started process, as its host knows it.
+/// Identifies a started process on its host.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct RemoteProcess {
     pub pid: u32,
     pub group: u32,
-    /// Clock ticks since boot.
+    /// The start time, in clock ticks since boot.
     pub started: u64,
 }
 
 impl RemoteProcess {
-    /// Reads a line of `/proc/PID/stat` (proc(5)): fields 1, 5 and 22; the name in field 2 may hold anything.
+    /// Parses fields 1, 5 and 22 of `/proc/PID/stat` (proc(5)). The name in field 2 may contain anything.
     pub(super) fn parse(stat: &str) -> Option<Self> {
         let (pid, rest) = stat.split_once(" (")?;
         let (_, rest) = rest.rsplit_once(") ")?;
         let mut fields = rest.split_ascii_whitespace();
         let group: u32 = fields.nth(2)?.parse().ok()?;
         let started = fields.nth(16)?.parse().ok()?;
-        // Group 0 or 1 would make the `kill` in STOP reach far more than the command.
+        // With group 0 or 1, the `kill` in STOP would reach far more than the command.
         (group > 1).then_some(Self { pid: pid.trim().parse().ok()?, group, started })
     }
 }
 
-/// What a stream has shown so far.
+/// The state of the search for the marker.
 #[derive(Debug)]
 pub(super) enum Progress {
-    /// The mark has not come yet.
+    /// The marker has not arrived yet.
     Waiting,
-    /// It just came: the bytes after it are the command's first.
+    /// The marker just arrived. `first` is the start of the command's output.
     Started { process: Option<RemoteProcess>, first: Vec<u8> },
-    /// More noise than is accepted.
+    /// The noise exceeded the limit.
     Flooded,
 }
 
-/// Finds the mark in a stream that comes in pieces.
+/// Finds the marker in a stream that arrives in chunks.
 #[derive(Debug)]
 pub(super) struct MarkFinder {
     mark: Vec<u8>,
@@ -122,15 +123,15 @@ impl MarkFinder {
         Progress::Started { process, first }
     }
 
-    /// What came before the mark.
+    /// Returns the output before the marker.
     pub(super) fn noise(&self) -> &[u8] {
         &self.seen
     }
 }
 
-/// Wraps a script's text so that the shell reads all of it before it runs any of it, and nothing in it can read the
-/// rest of the script as its input. Nothing of it is left unread, wherever it exits: some shells read byte by byte, and in
-/// a session that stays the next script's arguments come behind it.
+/// Wraps a script so that the shell reads all of it before running any of it, and no command in it can read the rest as
+/// input. Nothing is left unread, wherever the script exits. That matters because some shells read byte by byte, and in
+/// a persistent session the next script's arguments follow it.
 pub(super) fn whole_script(text: &str) -> Vec<u8> {
     format!("{{\n{{\n{text}\n}} </dev/null\nexit\n}}\n").into_bytes()
 }
@@ -157,7 +158,7 @@ mod tests {
                     got = first;
                 }
             }
-            assert_eq!(found, Some(RemoteProcess { pid: 123, group: 77, started: 9876 }), "cut at {cut}");
+            assert_eq!(found, Some(RemoteProcess { pid: 123, group: 77, started: 9876 }), "split at {cut}");
             assert_eq!(got, b"\0payload\n");
             assert_eq!(finder.noise(), b"Welcome!\nno newline");
         }

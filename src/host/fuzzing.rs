@@ -1,4 +1,4 @@
-//! Door for [`crate::fuzzing`]: what a login on a host prints around the answers.
+//! Entry point for [`crate::fuzzing`]: what a login on a host prints around a command's output.
 
 use super::connect_errors::{Trouble, explain, explain_not_started};
 use super::error::{last_line, shown};
@@ -7,7 +7,7 @@ use crate::fuzzing::harmless;
 use crate::spec::model::{Become, Ssh};
 use crate::units::Span;
 
-/// What the mark finder has at the end: the command's first bytes, or none where it never started.
+/// Returns the command's first bytes, or `None` if it never started, and the noise before them.
 fn find(pieces: &[&[u8]]) -> (Option<Vec<u8>>, Vec<u8>) {
     let mut finder = MarkFinder::new(&Mark::fixed("quorate-00ff"));
     let mut found: Option<Vec<u8>> = None;
@@ -33,13 +33,13 @@ fn fit(trouble: &Trouble) {
     assert!(trouble.reason.len() < 8 * 1024);
 }
 
-/// A stream with the mark somewhere, or nowhere: cut in two anywhere, it means the same.
+/// Checks that a stream, with or without the marker, gives the same result wherever it is split.
 pub fn stream(bytes: &[u8]) {
     let Some((&cut, bytes)) = bytes.split_first() else { return };
-    // Noise without an end is given up on: where, hangs on the pieces.
+    // For endless noise, the point at which the finder gives up depends on the chunks.
     if bytes.len() < 4096 {
         let (one, other) = bytes.split_at(usize::from(cut).min(bytes.len()));
-        assert_eq!(find(&[bytes]), find(&[one, other]), "cut at {cut}");
+        assert_eq!(find(&[bytes]), find(&[one, other]), "split at {cut}");
     }
     let (_, noise) = find(&[bytes]);
     for become_ in [Become::No, Become::Sudo] {

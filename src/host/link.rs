@@ -1,4 +1,5 @@
-//! The two ways to a host, as one: words in, three streams and an ending out.
+//! A common interface to local and SSH execution: it takes an argument list, and returns three streams and an exit
+//! status.
 
 use std::future::Future;
 use std::os::unix::process::ExitStatusExt;
@@ -14,12 +15,12 @@ pub(super) enum Link {
     Ssh(Box<Reconnecting>),
 }
 
-/// A process that runs on a host. Dropping it does not end it there.
+/// A process that runs on a host. Dropping this does not stop it.
 pub(super) struct Running {
     pub stdin: Box<dyn AsyncWrite + Send + Unpin>,
     pub stdout: Box<dyn AsyncRead + Send + Unpin>,
     pub stderr: Box<dyn AsyncRead + Send + Unpin>,
-    /// To be waited for only when both streams are at their end: over SSH the end of the wait cuts them.
+    /// Await this only after both output streams have ended, because over SSH its completion closes them.
     pub ended: Pin<Box<dyn Future<Output = Result<Ended, LinkError>> + Send>>,
 }
 
@@ -47,7 +48,7 @@ impl Link {
 }
 
 impl Link {
-    /// For what stays: it is not counted among the sessions that commands take turns in.
+    /// Spawns a long-lived process, which does not count against the limit on concurrent command sessions.
     pub(super) async fn spawn_resident(&self, words: &[String]) -> Result<Running, LinkError> {
         match self {
             Self::Local => spawn_local(words),
@@ -74,7 +75,7 @@ pub(super) fn spawn_local(words: &[String]) -> Result<Running, LinkError> {
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
-        // A group of its own: Ctrl-C in the terminal is for quorate, which ends what it runs in good order.
+        // Use a separate process group, so that Ctrl-C reaches only quorate, which then stops its commands cleanly.
         .process_group(0)
         .spawn()
         .map_err(|error| LinkError::Start(format!("{program}: {error}")))?;

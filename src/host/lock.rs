@@ -1,5 +1,6 @@
-//! A lock on a host that lives in the connection: a constant script holds it there for as long as we send it a line now
-//! and then. It goes when we end, also by kill -9, when the connection goes, and when the network is silent for too long.
+//! A lock on a host that is tied to the connection. A constant script holds it there for as long as quorate sends
+//! heartbeats. It is released when quorate exits (even by kill -9), when the connection is lost, or when no heartbeat
+//! arrives for too long.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,52 +22,52 @@ use crate::units::Hinted;
 
 const SCRIPT: &str = include_str!("lock.sh");
 
-/// How often a sign of life is sent.
+/// The interval between heartbeats.
 const BEAT_EVERY: Duration = Duration::from_secs(5);
 
-/// How long its answer is waited for. After that the lock counts as lost.
+/// How long to wait for the response to a heartbeat before the lock counts as lost.
 const BEAT_BOUND: Duration = Duration::from_secs(20);
 
-/// An answer that is not older than this is as good as one of now.
+/// A heartbeat response that is at most this old counts as current.
 const FRESH: Duration = Duration::from_secs(10);
 
-/// How long the host keeps the lock without a sign of life, in seconds: longer than we take to notice that it is lost, so
-/// that nobody else has it while we still believe in ours.
+/// How long the host keeps the lock without a heartbeat. This is longer than quorate takes to notice the loss, so no
+/// other run can take the lock while this one still relies on it.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// How often the script tries, a tenth of a second apart: who held it may be about to end.
+/// How many times the script tries to take the lock, 0.1 s apart, because the previous holder may be about to exit.
 const TRIES: u32 = 20;
 
-/// Who has the first of several locks waits longer for the others than whoever waits for the first: of two that begin at the
-/// same moment the second gives up first, and the first gets all.
+/// The holder of the first lock waits longer for the other locks than a competitor waits for the first. So if two runs
+/// start at the same moment, the second gives up first, and the first gets all locks.
 const TRIES_WITH_THE_FIRST: u32 = 60;
 
-/// From the start of the script to its first line.
+/// The timeout from the start of the script to its first line of output.
 const TAKE_BOUND: Duration = Duration::from_secs(30);
 
-/// For the script to end once it was told to.
+/// How long the script has to exit after it is told to.
 const RELEASE_BOUND: Duration = Duration::from_secs(5);
 
-/// Longest line that the script says: a holder's record is cut to 4000 bytes there.
+/// The maximum length of a line from the script, which truncates a holder's record to 4000 bytes.
 const LONGEST_LINE: usize = 8 * 1024;
 
-/// Most bytes of the script's standard error that are kept.
+/// The maximum amount of the script's stderr that is kept.
 const STDERR_KEPT: usize = 4 * 1024;
 
-/// Which lock is wanted.
+/// A request for a lock.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LockRequest {
-    /// On the host; absolute. Made where it is not there.
+    /// An absolute directory on the host. It is created if it is missing.
     pub folder: String,
     /// The lock is `FOLDER/NAME.lock`.
     pub name: String,
-    /// One line for whoever comes second: who we are.
+    /// One line that identifies this run to any other that finds the lock taken.
     pub record: String,
-    /// Which of all locks that are taken at once.
+    /// The lock's role among the locks that are taken together.
     pub place: LockPlace,
 }
 
-/// Of the locks that are taken at once, the one that decides who gets them all, or one of the others.
+/// Distinguishes the first of several locks, which decides who gets them all, from the others.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum LockPlace {
     First,
@@ -84,10 +85,10 @@ impl LockPlace {
 
 #[derive(Debug, thiserror::Error)]
 pub enum LockError {
-    /// Somebody has it. What they wrote about themselves; it may be empty, or anything.
+    /// Another run holds the lock. `record` is its self-description, which may be empty or arbitrary.
     #[error("{host}: {path} is held")]
     Taken { host: String, path: String, record: String },
-    #[error("{host}: the lock {path} cannot be taken: {reason}")]
+    #[error("{host}: cannot take the lock {path}: {reason}")]
     Failed { host: String, path: String, reason: String },
     #[error(transparent)]
     Host(#[from] HostError),
@@ -102,21 +103,21 @@ impl Hinted for LockError {
     }
 }
 
-/// A lock that is held. It goes when this is dropped.
+/// A held lock. It is released on drop.
 #[derive(Debug)]
 pub struct HostLock {
     host: String,
     path: String,
     state: watch::Receiver<State>,
     ask: Arc<Notify>,
-    /// Dropped to let it go.
+    /// Dropping this releases the lock.
     hold: Option<oneshot::Sender<()>>,
     task: JoinHandle<()>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum State {
-    /// Answered at that time since boot.
+    /// The time of the last heartbeat response, since boot.
     Held {
         at: Duration,
     },
@@ -130,12 +131,12 @@ impl HostLock {
         &self.host
     }
 
-    /// Where it is on the host.
+    /// Returns the lock's path on the host.
     pub fn path(&self) -> &str {
         &self.path
     }
 
-    /// Whether it is still held, by an answer that is fresh; else why not. Asks the host only when the last answer is old.
+    /// Checks that the lock is still held. This only sends a heartbeat if the last response is too old.
     pub async fn check(&self) -> Result<(), String> {
         let mut state = self.state.clone();
         let asked = async {
@@ -147,18 +148,18 @@ impl HostLock {
                 }
                 self.ask.notify_one();
                 if state.changed().await.is_err() {
-                    return Err("it was let go".to_owned());
+                    return Err("it was released".to_owned());
                 }
             }
         };
         let bound = BEAT_BOUND + BEAT_EVERY;
-        timeout(bound, asked).await.unwrap_or_else(|_| Err(format!("its host did not answer within {bound:?}")))
+        timeout(bound, asked).await.unwrap_or_else(|_| Err(format!("its host did not respond within {bound:?}")))
     }
 
-    /// Lets it go, and waits until the host has.
+    /// Releases the lock, and waits for the host to do so.
     pub async fn release(mut self) {
         drop(self.hold.take());
-        // Whether it is gone by then or not: without us it goes.
+        // A timeout is harmless, because the lock expires without heartbeats.
         let _ = timeout(RELEASE_BOUND, &mut self.task).await;
     }
 }
@@ -170,7 +171,8 @@ impl Drop for HostLock {
 }
 
 impl Host {
-    /// Takes a lock on this host. Where the host allows one session a connection, it gets a connection of its own.
+    /// Takes a lock on this host. If the host allows only one session per connection, the lock gets a dedicated
+    /// connection.
     pub async fn lock(&self, wanted: &LockRequest) -> Result<HostLock, LockError> {
         let held = self.start_lock(self.link(), wanted).await?;
         let Link::Ssh(link) = self.link() else { return Ok(self.keep(wanted, held, None)) };
@@ -188,7 +190,7 @@ impl Host {
         let link = Reconnecting::connect(ssh, socket_dir).await.map_err(|trouble| HostError::Connect {
             host: self.label().to_owned(),
             reason: format!(
-                "the host allows one session a connection, and a second connection fails: {}",
+                "the host allows only one session per connection, and a second connection failed: {}",
                 trouble.reason
             ),
             fix: trouble.fix,
@@ -203,10 +205,11 @@ impl Host {
         let one_line = |text: &String| !text.contains(['\n', '\0']);
         let parts = [&wanted.folder, &wanted.name, &wanted.record];
         if !wanted.folder.starts_with('/') || wanted.name.contains('/') || !parts.into_iter().all(one_line) {
-            let rule = "a lock's folder is absolute, its name has no slash, and nothing of it a line break";
+            let rule = "a lock's directory must be absolute, its name must have no slash, and no part may contain a line \
+                 break";
             return Err(start_error(rule.to_owned()).into());
         }
-        let mark = Mark::new().map_err(|error| start_error(format!("no random numbers: {error}")))?;
+        let mark = Mark::new().map_err(|error| start_error(format!("cannot generate random numbers: {error}")))?;
         let (tries, patience) = (wanted.place.tries().to_string(), PATIENCE.as_secs().to_string());
         let args = ["-s", "--", &wanted.folder, &wanted.name, &wanted.record, &tries, &patience];
         let words = words(self.become_(), Privilege::Elevated, &mark, "sh", &args);
@@ -226,7 +229,7 @@ impl Host {
                 _ => Err(LockError::Failed {
                     host: host(),
                     path,
-                    reason: format!("it said {:?}", shown(line.as_bytes())),
+                    reason: format!("unexpected output {:?}", shown(line.as_bytes())),
                 }),
             },
             Ok(None) => Err(held.why_not_started(self.become_(), host(), command, path).await),
@@ -248,7 +251,7 @@ impl LockRequest {
     }
 }
 
-/// Sends signs of life and reads their answers, until the lock is let go or lost.
+/// Sends heartbeats and reads the responses, until the lock is released or lost.
 async fn keep_alive(
     mut held: Held,
     own: Option<Link>,
@@ -260,8 +263,8 @@ async fn keep_alive(
         tokio::select! {
             () = tokio::time::sleep(BEAT_EVERY) => {}
             () = ask.notified() => {}
-            // Nothing is said unasked: this is the end of it.
-            _ = held.line() => break "its process on the host has ended, or the connection is gone".to_owned(),
+            // The script prints nothing unprompted, so this means that it has ended.
+            _ = held.line() => break "its process on the host has exited, or the connection was lost".to_owned(),
             _ = &mut released => {
                 held.end().await;
                 drop(own);
@@ -272,20 +275,20 @@ async fn keep_alive(
             Ok(true) => {
                 let _ = state.send(State::Held { at: since_boot() });
             }
-            Ok(false) => break "its process on the host has ended, or the connection is gone".to_owned(),
-            Err(_) => break format!("its host did not answer within {BEAT_BOUND:?}"),
+            Ok(false) => break "its process on the host has exited, or the connection was lost".to_owned(),
+            Err(_) => break format!("its host did not respond within {BEAT_BOUND:?}"),
         }
     };
     let _ = state.send(State::Lost { why });
 }
 
-/// The script on the host, and its streams.
+/// The lock script on the host, and its streams.
 struct Held {
     stdin: Box<dyn AsyncWrite + Send + Unpin>,
     stdout: Box<dyn AsyncRead + Send + Unpin>,
     ended: std::pin::Pin<Box<dyn std::future::Future<Output = Result<Ended, LinkError>> + Send>>,
     finder: Option<MarkFinder>,
-    /// Read, and not taken as a line yet.
+    /// Bytes that have been read but not yet returned as a line.
     read: Vec<u8>,
     errors: JoinHandle<Vec<u8>>,
 }
@@ -297,15 +300,15 @@ impl Held {
         Self { stdin, stdout, ended, finder: Some(MarkFinder::new(mark)), read: Vec::new(), errors }
     }
 
-    /// Sends the script, and returns the first line it says.
+    /// Sends the script, and returns its first line of output.
     async fn begin(&mut self) -> Option<String> {
-        // It is read whole before its first line runs; what comes after it on standard input are the signs of life.
+        // The shell reads the whole script before running it. The rest of stdin carries the heartbeats.
         let text = format!("{{\n{SCRIPT}\nexit\n}}\n");
         let sent = async {
             self.stdin.write_all(text.as_bytes()).await?;
             self.stdin.flush().await
         };
-        // Whether it was read shows in the answer.
+        // A failed write shows up in the response.
         let _ = sent.await;
         self.line().await
     }
@@ -318,7 +321,7 @@ impl Held {
         sent.await.is_ok() && self.line().await.as_deref() == Some("beat")
     }
 
-    /// The next line of the script; `None` at its end. Given up half-way, it goes on where it was.
+    /// Returns the script's next line, or `None` at the end. This is cancel safe.
     async fn line(&mut self) -> Option<String> {
         let mut piece = [0; 1024];
         loop {
@@ -349,7 +352,7 @@ impl Held {
         }
     }
 
-    /// Ends its input and waits until it has ended.
+    /// Closes the script's input and waits for it to exit.
     async fn end(mut self) {
         let _ = self.stdin.shutdown().await;
         drop(self.stdin);
@@ -370,7 +373,7 @@ impl Held {
         };
         let errors = timeout(RELEASE_BOUND, &mut self.errors).await.ok().and_then(Result::ok).unwrap_or_default();
         let Some(finder) = &self.finder else {
-            let reason = format!("its script ended without a word: {}", shown(&errors));
+            let reason = format!("its script exited without a response: {}", shown(&errors));
             return LockError::Failed { host, path, reason };
         };
         let trouble = explain_not_started(become_, status, finder.noise(), &errors);
@@ -389,8 +392,8 @@ async fn end_of(mut stream: Box<dyn AsyncRead + Send + Unpin>) -> Vec<u8> {
     kept
 }
 
-/// Time since boot, with the time that the machine was suspended: a lock that was fresh when the lid was closed is not
-/// fresh when it is opened.
+/// Returns the time since boot, including time spent suspended, so that a lock is not considered fresh after a laptop
+/// wakes up.
 fn since_boot() -> Duration {
     #[cfg(target_os = "linux")]
     let clock = rustix::time::ClockId::Boottime;

@@ -1,8 +1,9 @@
 # shellcheck shell=sh disable=SC2317,SC2034
-# Holds a lock for as long as somebody at the other end of standard input shows signs of life:
-# FOLDER NAME RECORD TRIES PATIENCE. RECORD is one line that says who holds it, for whoever comes second. Says one of
-# "held", "taken RECORD", "failed REASON" on the first line, then "beat" for each line that it reads. It ends, and with it
-# the lock, when its input ends, when nothing came for PATIENCE seconds, or when it is killed.
+# Holds a lock for as long as heartbeats arrive on standard input.
+#
+# Arguments: DIR NAME RECORD TRIES TIMEOUT. RECORD is one line that identifies the holder to other runs. Prints "held",
+# "taken RECORD" or "failed REASON" on the first line, then "beat" for each line that it reads. Exits and releases the
+# lock at the end of its input, after TIMEOUT seconds without input, or when it is killed.
 set -uf
 LC_ALL=C
 export LC_ALL
@@ -24,9 +25,9 @@ main() {
     fi
     trap give_back EXIT
     trap 'exit 0' HUP INT TERM PIPE
-    printf '%s\n' "$record" >"$lock" || fail "$lock cannot be written"
+    printf '%s\n' "$record" >"$lock" || fail "cannot write $lock"
     echo held
-    # Where there is no timeout(1), only the end of the connection ends the lock.
+    # Without timeout(1), the lock is released only when the connection closes.
     clock=
     without_lock timeout 5 true 2>/dev/null && clock=yes
     while beat; do
@@ -35,8 +36,9 @@ main() {
     exit 0
 }
 
-# Nothing that is started here and may outlive this shell has the lock: when this shell goes, that goes. A busybox becomes
-# timeout(1) without starting it, and leaves a process behind that waits: closing the lock by a redirection would keep it open.
+# Runs a command without the lock descriptor, so that no child can keep the lock after this shell exits. A plain
+# redirection is not enough: busybox runs timeout(1) without exec and leaves a waiting process behind, which would keep
+# the descriptor open.
 without_lock() {
     (exec 9>&- && exec "$@")
 }
@@ -51,13 +53,13 @@ beat() {
 
 make_folder() {
     [ -d "$folder" ] || said=$(mkdir -p -- "$folder" 2>&1) || fail "$said"
-    # In a folder of somebody else the lock could be anything, a link to another file as well.
-    [ -O "$folder" ] || [ "$(id -u)" = 0 ] || fail "$folder belongs to somebody else"
+    # In another user's directory the lock file could be anything, including a link to another file.
+    [ -O "$folder" ] || [ "$(id -u)" = 0 ] || fail "$folder is owned by another user"
     [ ! -L "$lock" ] || fail "$lock is a symbolic link"
 }
 
 give_back() {
-    # The folder stays: somebody may be about to make a lock in it.
+    # Keep the directory, because another run may be about to create a lock in it.
     rm -f -- "$lock"
     [ -z "$own" ] || rm -f -- "$own"
 }
@@ -72,10 +74,10 @@ taken() {
     exit 0
 }
 
-# A holder that has just ended may need a moment to be gone.
+# Retries, because a holder that was just stopped may need a moment to exit.
 try_again_or_say_taken() {
     tried=$((tried + 1))
-    # It is our own, by another name of this host: there is nothing to wait for.
+    # This run already holds the lock under another name for this host, so waiting would not help.
     [ "$(head -n 1 -- "$lock" 2>/dev/null)" != "$record" ] || taken
     [ "$tried" -lt "$tries" ] || taken
     sleep 0.1 2>/dev/null || sleep 1
@@ -87,20 +89,21 @@ take_by_flock() {
         said=$({ : >>"$lock"; } 2>&1) || fail "$said"
         exec 9>>"$lock"
         until flock -n 9; do try_again_or_say_taken; done
-        # Who had it takes the file away at the end: then this is a lock on a file that nobody else will find.
+        # The previous holder removes the file on release. In that case this lock is on an unlinked file that no other
+        # run can find.
         [ "$(stat -L -c %d:%i "/proc/$$/fd/9" 2>/dev/null)" != "$(stat -c %d:%i -- "$lock" 2>/dev/null)" ] || return 0
         exec 9>&-
         try_again_or_say_taken
     done
 }
 
-# Without flock(1): a symbolic link names the process that holds the lock, and when that was started. Links are numbered: the
-# highest counts, and one that a dead process left is never removed first, but followed by the next number. So two that
-# find the same dead holder cannot both take over.
+# The fallback without flock(1). A symbolic link records the pid and start time of the holder. Links are numbered and
+# the highest wins. The link of a dead holder is superseded by the next number rather than removed first, so two
+# processes that find the same dead holder cannot both take the lock.
 take_by_link() {
     tried=0
     own_start=$(start_of "$$")
-    [ -n "$own_start" ] || fail "/proc/$$/stat cannot be read"
+    [ -n "$own_start" ] || fail "cannot read /proc/$$/stat"
     while :; do
         find_highest
         if [ "$highest" != 0 ] && lives "$(readlink -- "$lock.$highest")"; then
@@ -140,7 +143,8 @@ lives() { # PID:START
     [ "$(start_of "${1%%:*}")" = "${1##*:}" ]
 }
 
-# Clock ticks from boot to the start of a process: field 22 of /proc/PID/stat. Nothing when it is gone, or a zombie.
+# Prints the start time of a process in clock ticks since boot (field 22 of /proc/PID/stat), or nothing if it is gone or
+# a zombie.
 start_of() {
     { IFS= read -r stat <"/proc/$1/stat"; } 2>/dev/null || return 0
     # shellcheck disable=SC2086 # fields, split on purpose

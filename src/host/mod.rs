@@ -1,11 +1,14 @@
-//! Host: talks to one machine, by SSH or locally. Commands are argument lists; nothing that comes from a spec or a
-//! host is ever pasted into shell text. This room knows nothing of etcd and nothing of plans.
+//! Access to one machine, over SSH or locally. Commands are argument lists, and nothing from a spec or a host is ever
+//! pasted into shell text. This module knows nothing about etcd or plans.
 //!
-//! In come a declared connection, commands, constant scripts and files; out go exit codes, bytes and byte streams, or
-//! an error that says whether anything was run. What a login shell, an rc file or a banner prints is taken off before
-//! a command's own output is handed on. Everything has a deadline, and what is overdue is told to end on its host.
-//! There is one SSH connection a host; it goes when its last user goes, also by kill -9. One that is lost is made again,
-//! for a bounded time: what had not begun is then run, what had begun is told to end, and its caller decides.
+//! The inputs are a declared connection, commands, constant scripts and files. The outputs are exit codes, bytes and
+//! byte streams, or an error that says whether anything ran. Anything that a login shell, an rc file or a banner prints
+//! is stripped from a command's output. Every operation has a timeout, and a command that exceeds it is terminated on
+//! its host.
+//!
+//! Each host has one SSH connection, which closes when its last user is gone, even after kill -9. A lost connection is
+//! reestablished, within a time limit. A command that had not started is then run. One that had started is terminated,
+//! and its caller decides what to do.
 
 mod command;
 mod connect_errors;
@@ -48,11 +51,11 @@ use self::spare::Loan;
 use crate::spec::model::{Become, Connection, Ssh};
 use crate::units::{Bytes, Sha256};
 
-/// A byte stream to something that listens on a host, as seen from that host.
+/// A byte stream to an address as seen from a host.
 pub trait ByteStream: AsyncRead + AsyncWrite + Send + Unpin {}
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> ByteStream for T {}
 
-/// An open connection to one machine. Cheap to clone; the connection closes when the last clone is gone.
+/// An open connection to one machine. It is cheap to clone, and closes when the last clone is dropped.
 #[derive(Clone)]
 pub struct Host(Arc<Inner>);
 
@@ -60,13 +63,13 @@ struct Inner {
     label: String,
     become_: Become,
     link: Link,
-    /// For another connection to the same machine.
+    /// The settings for opening another connection to the same machine.
     way: Option<(Ssh, PathBuf)>,
     round_trips: AtomicU64,
 }
 
 impl Host {
-    /// Opens the one connection that everything else goes through. Sockets go into `socket_dir` (0700).
+    /// Opens the connection that all other operations use. Sockets are created in `socket_dir` (mode 0700).
     pub async fn connect(connection: &Connection, socket_dir: &Path) -> Result<Self, HostError> {
         let (label, become_, link) = match connection {
             Connection::Local { become_ } => ("local".to_owned(), *become_, Link::Local),
@@ -88,26 +91,27 @@ impl Host {
         Ok(Self(Arc::new(Inner { label, become_, link, way, round_trips })))
     }
 
-    /// How the host is called in messages: `deploy@10.0.0.11`, `local`.
+    /// Returns the host's name for messages: `deploy@10.0.0.11`, `local`.
     pub fn label(&self) -> &str {
         &self.0.label
     }
 
-    /// For how long a short question may be without an answer: its own deadline, and the time in which a lost connection is made again.
+    /// Returns how long a short command may go without a response: its own timeout plus the time allowed for
+    /// reconnecting.
     pub fn answers_within(&self) -> Duration {
         let again = self.ssh().map_or(Duration::ZERO, |(ssh, _)| ssh.reconnect_for.duration());
         command::DEADLINE.saturating_add(again)
     }
 
-    /// Runs a command to its end. A non-zero exit status is not an error: it is in the [`Output`].
+    /// Runs a command to completion. A non-zero exit status is not an error: it is returned in the [`Output`].
     pub async fn run(&self, command: &Command) -> Result<Output, HostError> {
         let mut stdout = Vec::new();
         let output = self.receive(command, &mut stdout, OUTPUT_LIMIT).await?;
         Ok(Output { stdout, ..output })
     }
 
-    /// Runs a constant POSIX sh script, fed on standard input to `sh -s -- ARGS`; over SSH in the session that stays open
-    /// for scripts, where nobody else uses it at the moment.
+    /// Runs a constant POSIX sh script, which is fed to `sh -s -- ARGS` on stdin. Over SSH, it uses the session that is
+    /// kept open for scripts, if that is free.
     pub async fn script(&self, script: &Script, args: &[&str]) -> Result<Output, HostError> {
         let mut words = vec!["-s", "--"];
         words.extend(args);
@@ -116,7 +120,7 @@ impl Host {
         if let Some((mut loan, mut input)) = self.spare(script, args).await {
             input.extend_from_slice(&text);
             match self.perform_in(&mut loan, script_job(script, &words, &[]), &input, &mut stdout).await {
-                // That session had ended: nothing was run in it.
+                // That session had already ended, so nothing ran in it.
                 Err(HostError::Access { .. }) => stdout.clear(),
                 output => return output.map(|output| Output { stdout, ..output }),
             }
@@ -125,7 +129,7 @@ impl Host {
         Ok(Output { stdout, ..output })
     }
 
-    /// Opens the session for scripts now, if it is not open: for when somebody will wait for the next one.
+    /// Opens the script session in advance, for when the latency of the next script matters.
     pub fn be_ready(&self) {
         if let Link::Ssh(ssh) = self.link() {
             ssh.current().keep_spare(self.become_());
@@ -141,9 +145,9 @@ impl Host {
         Some((loan, header))
     }
 
-    /// Puts a local file on the host under `remote` (absolute), mode `mode`: sent to a part file beside it, its digest
-    /// checked there, then renamed. `progress` is called with the bytes sent so far. Where the host already holds a
-    /// file of that digest under that name, nothing is sent.
+    /// Uploads a local file to the absolute path `remote`, with the given `mode`. It is written to a partial file next
+    /// to that path, verified by its digest, and then renamed. `progress` is called with the number of bytes sent so
+    /// far. Nothing is sent if the path already has a file with that digest.
     pub async fn send_file(
         &self,
         local: &Path,
@@ -155,7 +159,7 @@ impl Host {
         self.put(local, remote, mode, digest, progress).await
     }
 
-    /// As [`Self::send_file`], where it is known already that the host does not hold the file.
+    /// Like [`Self::send_file`], for when the host is already known not to have the file.
     pub async fn send_file_anew(
         &self,
         local: &Path,
@@ -167,7 +171,7 @@ impl Host {
         self.put_anew(local, remote, mode, digest, progress).await
     }
 
-    /// Runs a command and streams its standard output into `sink`; the `stdout` of the [`Output`] stays empty.
+    /// Runs a command and streams its stdout into `sink`. The `stdout` of the [`Output`] stays empty.
     pub async fn receive(
         &self,
         command: &Command,
@@ -188,18 +192,19 @@ impl Host {
         self.perform(job, sink).await
     }
 
-    /// Connects to `address`:`port` as seen from the host (for SSH: through the connection). Over SSH it is only known
-    /// at the first read whether anything listens there: then that read fails with `ConnectionRefused` and the reason.
+    /// Connects to `address`:`port` as seen from the host. Over SSH, only the first read shows whether anything is
+    /// listening. If not, that read fails with `ConnectionRefused` and the reason.
     pub async fn dial(&self, address: &str, port: u16, deadline: Duration) -> Result<Box<dyn ByteStream>, HostError> {
         self.dial_within(address, port, deadline).await
     }
 
-    /// How many exchanges with the host were made so far (commands, scripts, transfers; not bytes of open streams).
+    /// Returns the number of round trips to the host so far. Commands, scripts and transfers count, but traffic on open
+    /// streams does not.
     pub fn round_trips(&self) -> u64 {
         self.0.round_trips.load(Ordering::Relaxed)
     }
 
-    /// Gives this clone back. The connection closes at once when it was the last.
+    /// Drops this clone. If it was the last one, the connection closes immediately.
     pub async fn close(self) {
         drop(self);
     }

@@ -1,9 +1,9 @@
 //! Sends a file no faster than its host writes it.
 //!
-//! What a host has not written yet waits in its sshd, up to 2 MB of it. That buffer grows by a packet at a time, and all of it
-//! is copied and cleared each time: on a busy host that took sshd more than half of what the whole file cost it, while etcd
-//! waited for a processor. So the other end says of each piece that it was written, and the next one waits for that. On a way
-//! of 20 ms this takes a fifth of a second longer for a release of 10 MB.
+//! Data that a host has not written yet is buffered in its sshd, up to 2 MB. That buffer grows by one packet at a time,
+//! and is copied and cleared each time. On a busy host this was more than half of sshd's CPU time for the whole file,
+//! while etcd waited for a processor. So the host acknowledges each chunk once it is written, and the next chunk waits
+//! for that. With a 20 ms round trip, this adds 0.2 s for a 10 MB release.
 
 use std::pin::Pin;
 use std::task::{Context, Poll};
@@ -13,44 +13,45 @@ use tokio::sync::watch;
 
 use crate::units::Bytes;
 
-/// What is written, and told, at once.
+/// The size of a chunk that is written and acknowledged at once.
 pub(super) const PIECE: Bytes = Bytes(1024 * 1024);
 
-/// After so many pieces the rest of a file goes as fast as it can: the longer it takes, the less a buffer that grows matters.
+/// After this many chunks, the rest of a file is sent unpaced. The longer a transfer takes, the less the buffer's
+/// growth matters.
 const MOST_PIECES: u64 = 64;
 
-/// How many pieces of a file the other end is to tell.
+/// Returns how many chunks of a file the host must acknowledge.
 pub(super) fn pieces(size: Bytes) -> u64 {
     (size.0 / PIECE.0).min(MOST_PIECES)
 }
 
-/// Both ends of it, for a file of which so many pieces are told.
+/// Returns both ends of the pacing, for a file with this many acknowledged chunks.
 pub(super) fn pace(pieces: u64) -> (Told, Pace) {
     let (written, seen) = watch::channel(0);
     (Told { text: Vec::new(), written }, Pace { written: seen, pieces })
 }
 
-/// What whoever writes the pieces says: a line for each, and what else there is to tell.
+/// Collects the output of the remote writer: an empty line for each chunk, and any other text.
 pub(super) struct Told {
     text: Vec<u8>,
     written: watch::Sender<u64>,
 }
 
 impl Told {
-    /// What was said besides.
+    /// Returns the output other than the acknowledgments.
     pub fn rest(&self) -> String {
         String::from_utf8_lossy(&self.text).trim().to_owned()
     }
 }
 
-/// Holds back whoever sends.
+/// Throttles the sender.
 pub(super) struct Pace {
     written: watch::Receiver<u64>,
     pieces: u64,
 }
 
 impl Pace {
-    /// Returns when the host has written all whole pieces of the `sent` bytes, or says nothing any more.
+    /// Waits until the host has written all complete chunks of the `sent` bytes, or its output has ended.
     pub async fn wait(&mut self, sent: Bytes) {
         let due = (sent.0 / PIECE.0).min(self.pieces);
         let _ = self.written.wait_for(|&written| written >= due).await;
@@ -84,7 +85,7 @@ mod tests {
     #[tokio::test]
     async fn a_piece_waits_until_the_one_before_was_written() {
         let (mut told, mut pace) = pace(pieces(Bytes(PIECE.0 * 5 / 2)));
-        assert!(pace.wait(Bytes(PIECE.0 - 1)).now_or_never().is_some(), "the first piece is not whole yet");
+        assert!(pace.wait(Bytes(PIECE.0 - 1)).now_or_never().is_some(), "the first chunk is not complete yet");
         assert!(pace.wait(PIECE).now_or_never().is_none());
         told.write_all(b"\n").await.unwrap();
         assert!(pace.wait(PIECE).now_or_never().is_some());
@@ -92,7 +93,7 @@ mod tests {
         told.write_all(b"\n8:1:2\n").await.unwrap();
         assert!(
             pace.wait(Bytes(PIECE.0 * 5 / 2)).now_or_never().is_some(),
-            "the last one is not whole: nobody tells it"
+            "the partial last chunk is not acknowledged"
         );
         assert_eq!(told.rest(), "8:1:2");
     }

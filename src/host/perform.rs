@@ -1,4 +1,4 @@
-//! Runs one command over a link: feeds it, reads it, bounds it, and tells how it ended.
+//! Runs one command over a link: feeds its input, reads its output, enforces its limits, and reports how it exited.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -20,19 +20,19 @@ use super::{Host, HostError};
 use crate::spec::model::Become;
 use crate::units::Bytes;
 
-/// Size of the pieces that are read and sent.
+/// The size of the chunks that are read and sent.
 pub(super) const PIECE: usize = 256 * 1024;
 
-/// What telling a command to end may take; the script itself waits two seconds before it kills.
+/// The timeout for stopping a command. The stop script itself waits two seconds before it kills.
 const STOP_TIME: Duration = Duration::from_secs(5);
 
-/// So often a command is begun, where the connection goes each time before the host has taken it.
+/// How many times a command is started if the connection is lost each time before the host accepts it.
 const MOST_BEGINS: u32 = 3;
 
-/// A command that has begun, and the connection that it runs through.
+/// A started command, and the connection that it runs through.
 type Begun = (Running, Option<Arc<SshLink>>);
 
-/// One command with all that bounds it.
+/// One command with its limits.
 pub(super) struct Job<'a> {
     /// For messages.
     pub what: String,
@@ -41,9 +41,9 @@ pub(super) struct Job<'a> {
     pub privilege: Privilege,
     pub input: Input<'a>,
     pub deadline: Duration,
-    /// No byte in or out for this long is as good as the deadline.
+    /// The command also times out if no byte is sent or received for this long.
     pub stall: Option<Duration>,
-    /// Most bytes of standard output.
+    /// The maximum size of stdout.
     pub most: Bytes,
 }
 
@@ -53,28 +53,28 @@ pub(super) enum Input<'a> {
 }
 
 impl<'a> Job<'a> {
-    /// The same once more; not where a file is sent, of which some may be read already.
+    /// Returns a copy for a retry, unless the input is a file, which may already be partly read.
     fn again(&self) -> Option<Job<'a>> {
         let Input::Bytes(bytes) = self.input else { return None };
         Some(Job { what: self.what.clone(), input: Input::Bytes(bytes), ..*self })
     }
 }
 
-/// Why the streams of a command were given up on.
+/// Why a command's streams were abandoned.
 pub(super) enum Broken {
     TooMuch,
     Sink(std::io::Error),
     Source(std::io::Error),
 }
 
-/// What is known of a command while it runs.
+/// What is known about a command while it runs.
 #[derive(Default)]
 pub(super) struct Watch {
-    /// Bytes moved, either way.
+    /// The number of bytes transferred in either direction.
     moved: AtomicU64,
-    /// Set when the command has started; holds its process where the host could tell.
+    /// Set once the command has started. Contains its process, if the host reported it.
     pub started: OnceCell<Option<RemoteProcess>>,
-    /// A signal ended it before it had started.
+    /// A signal killed it before it started.
     killed_at_birth: AtomicBool,
 }
 
@@ -85,7 +85,7 @@ impl Watch {
 }
 
 impl Host {
-    /// Runs `job`; its standard output goes to `sink`.
+    /// Runs `job`, and writes its stdout to `sink`.
     pub(super) async fn perform(
         &self,
         job: Job<'_>,
@@ -94,18 +94,18 @@ impl Host {
         let start_error =
             |reason: String| HostError::Start { host: self.label().into(), command: job.what.clone(), reason };
         if job.program.is_empty() || job.program.starts_with('-') {
-            return Err(start_error("a program's name must not be empty or start with a dash".into()));
+            return Err(start_error("a program name must not be empty or start with a dash".into()));
         }
         if job.program.contains('\0') || job.args.iter().any(|arg| arg.contains('\0')) {
-            return Err(start_error("an argument holds a zero byte".into()));
+            return Err(start_error("an argument contains a NUL byte".into()));
         }
-        let mark = Mark::new().map_err(|error| start_error(format!("no random numbers: {error}")))?;
+        let mark = Mark::new().map_err(|error| start_error(format!("cannot generate random numbers: {error}")))?;
         let words = words(self.become_(), job.privilege, &mark, job.program, job.args);
         let mut job = job;
         let mut begins = 0;
         loop {
             begins += 1;
-            // On this machine a Ctrl-C in the terminal is heard by a process that has no group of its own yet.
+            // Retry locally, because Ctrl-C in the terminal reaches a new process before it has its own process group.
             let again = job.again().filter(|_| matches!(self.link(), Link::Local) && begins < MOST_BEGINS);
             let watch = Watch::default();
             let Some(begun) = self.begin(&job.what, &words, job.deadline).await? else {
@@ -119,7 +119,7 @@ impl Host {
         }
     }
 
-    /// As [`Self::perform`], in a session that stays. `input` is what that session reads.
+    /// Like [`Self::perform`], in a persistent session. `input` is what that session reads.
     pub(super) async fn perform_in(
         &self,
         loan: &mut Loan,
@@ -174,7 +174,7 @@ impl Host {
         self.bounded(work, (what.clone(), privilege, link), (deadline, stall), watch).await
     }
 
-    /// Waits for `work`, no longer than its bounds; what is given up is told to end on the host.
+    /// Waits for `work` within its limits. A command that is abandoned is stopped on the host.
     async fn bounded(
         &self,
         work: impl Future<Output = Result<Output, HostError>>,
@@ -200,9 +200,9 @@ impl Host {
         }
     }
 
-    /// Starts the command. Where the connection is gone, nothing was run: it is made again first. `None`: the host did
-    /// not take the command within the deadline. With it comes the connection that it runs through, which lives for as
-    /// long as it is held.
+    /// Starts the command, and returns it with the connection that it runs through, which stays open while it is held.
+    /// If the connection was lost, nothing has run, so this reconnects first. Returns `None` if the host did not accept
+    /// the command within the deadline.
     async fn begin(&self, what: &str, words: &[String], deadline: Duration) -> Result<Option<Begun>, HostError> {
         let mut tries = 0;
         loop {
@@ -235,8 +235,8 @@ impl Host {
         }
     }
 
-    /// The connection went while the command ran: it is made again, and what is left of the command is told to end, so
-    /// that it does not go on beside what is done next.
+    /// Handles a connection that was lost while the command ran. It reconnects and stops what remains of the command,
+    /// so that this does not overlap with the next action.
     async fn interrupted(
         &self,
         (host, command, reason): (String, String, String),
@@ -274,7 +274,7 @@ impl Host {
                 pump_err(stderr, &mut err_finder, &mut errors, watch),
             )
         };
-        // Once both streams are at their end nobody reads the input any more, so it is not waited for.
+        // Once both output streams have ended, nothing reads the input, so do not wait for it.
         let read = tokio::select! {
             read = streams => read.map(|_| ()),
             broken = feed(stdin, input, watch) => Err(broken),
@@ -286,12 +286,13 @@ impl Host {
     fn broken(&self, what: &str, broken: Broken) -> HostError {
         match broken {
             Broken::TooMuch => HostError::TooMuchOutput { host: self.label().to_owned(), command: what.into() },
-            Broken::Sink(error) => self.transfer(what, format!("what it printed cannot be kept: {error}")),
-            Broken::Source(error) => self.transfer(what, format!("what it is sent cannot be read: {error}")),
+            Broken::Sink(error) => self.transfer(what, format!("cannot store its output: {error}")),
+            Broken::Source(error) => self.transfer(what, format!("cannot read its input: {error}")),
         }
     }
 
-    /// Both streams are at their end: how the command ended, or why it never began, by the noise on them.
+    /// Called once both streams have ended. Returns how the command exited, or explains from their noise why it never
+    /// started.
     async fn ended(
         &self,
         what: &str,
@@ -317,7 +318,8 @@ impl Host {
         HostError::Transfer { host: self.label().to_owned(), path: path.to_owned(), reason: reason.into() }
     }
 
-    /// The command is told to end. When the host does not take even that, it is gone.
+    /// Stops a command that timed out. If the host does not accept the stop command either, the connection counts as
+    /// lost.
     async fn overdue(&self, command: String, bound: Duration, privilege: Privilege, watch: &Watch) -> HostError {
         let host = self.label().to_owned();
         match self.stop(privilege, watch).await {
@@ -325,7 +327,7 @@ impl Host {
             Stopped::NoAnswer => HostError::Lost {
                 host,
                 command,
-                reason: format!("nothing came back within {bound:?}, and the host does not answer a second command"),
+                reason: format!("no response within {bound:?}, and the host does not respond to a second command"),
             },
         }
     }
@@ -341,7 +343,7 @@ impl Host {
             let Running { stdin, mut stdout, mut stderr, ended } = self.link().spawn(&words).await?;
             drop(stdin);
             let (mut out, mut err) = (tokio::io::sink(), tokio::io::sink());
-            // What it prints is of no use, and a stream that breaks shows in how it ended.
+            // Its output is not needed, and a broken stream shows up in its exit status.
             let _ = tokio::join!(tokio::io::copy(&mut stdout, &mut out), tokio::io::copy(&mut stderr, &mut err));
             ended.await
         };
@@ -355,12 +357,12 @@ impl Host {
 
 enum Stopped {
     Told,
-    /// The command's process is not known, it has never started, or the host takes no second session.
+    /// The command's process is unknown or never started, or the host refuses a second session.
     NothingToTell,
     NoAnswer,
 }
 
-/// Ends when nothing has moved for `bound`.
+/// Completes when no bytes have been transferred for `bound`.
 async fn stalled(watch: &Watch, bound: Option<Duration>) -> Duration {
     let Some(bound) = bound else { return std::future::pending().await };
     loop {
@@ -372,8 +374,8 @@ async fn stalled(watch: &Watch, bound: Option<Duration>) -> Duration {
     }
 }
 
-/// Sends the input, closes it, and then never ends: only a source that cannot be read is worth telling. A command may
-/// end without reading all of its input.
+/// Sends the input and closes it. This only returns if the source cannot be read. Write errors are ignored, because a
+/// command may exit without reading all of its input.
 async fn feed(mut stdin: Box<dyn AsyncWrite + Send + Unpin>, input: Input<'_>, watch: &Watch) -> Broken {
     match input {
         Input::Bytes(bytes) => {
@@ -418,7 +420,7 @@ async fn pump_out(
 ) -> Result<(), Broken> {
     let mut piece = vec![0; PIECE];
     let mut total = 0;
-    // A stream that breaks is at its end: how the command ended says the rest.
+    // Treat a broken stream as ended. The command's exit status explains the rest.
     while let Ok(length @ 1..) = stream.read(&mut piece).await {
         watch.count(length);
         let first;
@@ -470,7 +472,7 @@ async fn pump_err(
     Ok(())
 }
 
-/// The end of a stream.
+/// The last bytes of a stream.
 #[derive(Default)]
 pub(super) struct Tail(Vec<u8>);
 

@@ -1,8 +1,8 @@
-//! Paths that ssh reads literally.
+//! Provides paths that ssh reads literally.
 //!
-//! ssh expands `%x` and `${NAME}` in some paths, and which ones depends on its version. There is no escape for `${`. With
-//! `ProxyJump`, it also pastes the path of its configuration file into a shell command. So ssh is never given such a path: it
-//! gets a symbolic link in the control directory instead.
+//! ssh expands `%x` and `${NAME}` in some paths, and which ones depends on its version. There is no escape for `${`.
+//! With `ProxyJump`, it also pastes the path of its configuration file into a shell command. So ssh is never given such
+//! a path: it gets a symbolic link in the control directory instead.
 
 use std::ffi::OsString;
 use std::io;
@@ -20,7 +20,7 @@ pub(super) fn is_plain(path: &Path) -> bool {
     path.as_os_str().as_bytes().iter().all(is_literal)
 }
 
-/// The same connection, with each path that is not plain replaced by a link in `dir`.
+/// Returns the same connection settings, with each path that is not plain replaced by a link in `dir`.
 pub(super) fn link_files(ssh: &Ssh, dir: &Path) -> io::Result<Ssh> {
     let plain = |file: &Option<PathBuf>, name: &str, suffixes: &[&str]| match file {
         Some(file) if !is_plain(file) => link(file, dir.join(name), suffixes).map(Some),
@@ -43,7 +43,7 @@ fn link(file: &Path, link: PathBuf, suffixes: &[&str]) -> io::Result<PathBuf> {
     Ok(link)
 }
 
-/// ssh's log with the links of [`link_files`] replaced by the paths that the user knows.
+/// Returns ssh's log with the links of [`link_files`] replaced by the paths that the user declared.
 pub(super) fn with_declared_paths(log: &str, linked: &Ssh, declared: &Ssh) -> String {
     let files = |ssh: &Ssh| [&ssh.identity_file, &ssh.config_file, &ssh.known_hosts_file].map(Clone::clone);
     let pairs = files(linked).into_iter().flatten().zip(files(declared).into_iter().flatten());

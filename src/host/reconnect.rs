@@ -1,4 +1,5 @@
-//! An SSH connection that is made again when it was lost: for a bounded time, by one of its users for all of them.
+//! An SSH connection that is reestablished when it is lost, within a time limit. One caller reconnects on behalf of
+//! all.
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, PoisonError, RwLock};
@@ -10,7 +11,7 @@ use super::connect_errors::Trouble;
 use super::ssh::SshLink;
 use crate::spec::model::Ssh;
 
-/// The pause after the first try that failed; it doubles up to [`SLOWEST_TRY`].
+/// The pause after the first failed attempt. It doubles up to [`SLOWEST_TRY`].
 const FIRST_PAUSE: Duration = Duration::from_millis(200);
 const SLOWEST_TRY: Duration = Duration::from_secs(3);
 
@@ -18,7 +19,7 @@ pub(super) struct Reconnecting {
     ssh: Ssh,
     socket_dir: PathBuf,
     link: RwLock<Arc<SshLink>>,
-    /// Held by who is connecting.
+    /// Held by the caller that is reconnecting.
     turn: Mutex<()>,
 }
 
@@ -37,8 +38,8 @@ impl Reconnecting {
         Arc::clone(&self.link.read().unwrap_or_else(PoisonError::into_inner))
     }
 
-    /// Connects again in place of `lost`, unless somebody did so meanwhile. The error is that of the last try, and says for
-    /// how long it was tried.
+    /// Replaces the `lost` connection, unless another caller already has. The error is that of the last attempt, and
+    /// includes how long reconnecting was tried.
     pub(super) async fn again(&self, lost: &Arc<SshLink>) -> Result<(), Trouble> {
         let _turn = self.turn.lock().await;
         if !Arc::ptr_eq(&self.current(), lost) {
@@ -53,10 +54,10 @@ impl Reconnecting {
                     return Ok(());
                 }
                 Err(mut trouble) if begun.elapsed() + pause >= bound.duration() => {
-                    trouble.reason = format!("for {bound} it could not be made again: {}", trouble.reason);
+                    trouble.reason = format!("could not reconnect within {bound}: {}", trouble.reason);
                     return Err(trouble);
                 }
-                Err(trouble) => tracing::debug!("not connected again yet: {}", trouble.reason),
+                Err(trouble) => tracing::debug!("reconnect attempt failed: {}", trouble.reason),
             }
             tokio::time::sleep(pause).await;
             pause = (pause * 2).min(SLOWEST_TRY);

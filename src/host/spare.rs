@@ -1,5 +1,5 @@
-//! A session that stays open for scripts: it has logged in, become root where that is asked for, and takes one script after
-//! the other. Logging in takes longer than most scripts; while a member is down, clients wait for both.
+//! A persistent session for scripts. It is already logged in, and already root if required, and runs one script after
+//! another. Logging in takes longer than most scripts, and while a member is down, clients wait for both.
 
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -9,27 +9,28 @@ use super::link::Running;
 use super::ssh::SshLink;
 use crate::spec::model::Become;
 
-/// For each script: takes the mark with a number, and so many arguments, from standard input, a line each, then lets a shell
-/// read the script from there, and tells how that ended. The mark comes only when all arguments are there: until then nothing
-/// has begun. Nobody sends more before the end is told, so the shell cannot read into what comes next; should anything else
-/// than a mark come, the session ends, and none of it is run. As in the wrapper of other commands, nothing in it is special
-/// to a login shell inside single quotes.
+/// The session's loop. For each script it reads a line with the marker and an argument count from stdin, and then that
+/// many arguments, one per line. It then lets a shell read the script from stdin, and reports its exit status. The
+/// marker is only printed once all arguments have arrived, so until then nothing has started. quorate sends nothing
+/// more until the exit status is reported, so the shell cannot read into the next request. If anything other than a
+/// marker arrives, the session ends without running it. As in the wrapper for other commands, nothing in this text is
+/// special to a login shell inside single quotes.
 const TAKE: &str = "LC_ALL=C; export LC_ALL; m=$1; { read -r s < /proc/$$/stat; } 2> /dev/null; \
     while IFS= read -r n; do case $n in \"$m \"*) n=${n#* } ;; *) exit 0 ;; esac; set --; \
     while [ $n -gt 0 ]; do IFS= read -r a || exit 0; set -- \"$@\" \"$a\"; n=$((n-1)); done; \
     echo \"$m $s\"; echo \"$m\" >&2; sh -s -- \"$@\"; r=$?; \
     echo; echo \"$m-end $r\"; { echo; echo \"$m-end\"; } >&2; done";
 
-/// Below so many sessions at a time none is kept: the others need them.
+/// If the host allows fewer concurrent sessions than this, none is kept open, because other commands need them.
 const LEAST_SESSIONS: usize = 4;
 
-/// A session that waits.
+/// An idle persistent session.
 pub(super) struct Spare {
     pub mark: Mark,
     pub running: Running,
 }
 
-/// At most one a connection.
+/// The state of a connection's persistent session. There is at most one.
 #[derive(Default)]
 pub(super) enum Ahead {
     /// None is open.
@@ -37,17 +38,17 @@ pub(super) enum Ahead {
     None,
     Opening,
     Ready(Spare),
-    /// A script runs in it.
+    /// A script is running in it.
     Lent,
     /// The host allows too few sessions.
     Refused,
 }
 
-/// The field of a connection.
+/// The connection's field that holds this state.
 pub(super) type Slot = Mutex<Ahead>;
 
-/// A session for one script. It goes back when the script has ended as it should; else it ends, and another is opened when
-/// the next script comes.
+/// A session borrowed for one script. It is returned if the script ends normally. Otherwise it is closed, and the next
+/// script opens a new one.
 pub(super) struct Loan {
     link: Arc<SshLink>,
     spare: Option<Spare>,
@@ -58,7 +59,7 @@ impl Loan {
         self.spare.take()
     }
 
-    /// What the session reads before a script with these arguments.
+    /// Returns the header that the session reads before a script with these arguments.
     pub(super) fn header(&self, args: &[&str]) -> Option<Vec<u8>> {
         header(&self.spare.as_ref()?.mark, args)
     }
@@ -81,7 +82,7 @@ impl Drop for Loan {
     }
 }
 
-/// What a waiting session reads before the script. `None` where an argument cannot be a line.
+/// Returns the header that an idle session reads before the script, or `None` if an argument does not fit on one line.
 fn header(mark: &Mark, args: &[&str]) -> Option<Vec<u8>> {
     if args.iter().any(|arg| arg.contains(['\n', '\0'])) {
         return None;
@@ -95,7 +96,7 @@ fn header(mark: &Mark, args: &[&str]) -> Option<Vec<u8>> {
 }
 
 impl SshLink {
-    /// From now on a session waits for the next script.
+    /// Opens the persistent session in the background, ready for the next script.
     pub(super) fn keep_spare(self: &Arc<Self>, become_: Become) {
         if self.begin_opening() {
             let link = Arc::clone(self);
@@ -106,7 +107,7 @@ impl SshLink {
         }
     }
 
-    /// The session that waits; the first one who asks opens it. `None` while another script runs in it.
+    /// Borrows the persistent session, opening it on first use. Returns `None` while another script is running in it.
     pub(super) async fn take_spare(self: &Arc<Self>, become_: Become) -> Option<Loan> {
         let lend = |spare| Loan { link: Arc::clone(self), spare: Some(spare) };
         if let Some(spare) = self.lend_ready() {
@@ -120,8 +121,8 @@ impl SshLink {
         opened.map(lend)
     }
 
-    /// Opens a session to see whether the host allows one more: the one that waits, so that it is of use; where that is
-    /// not for us to open, another one, which ends at once.
+    /// Opens a session to test whether the host allows one more. It opens the persistent session if possible, so that
+    /// the work is not wasted, and otherwise one that exits immediately.
     pub(super) async fn open_one_more(self: &Arc<Self>, become_: Become) -> Result<(), openssh::Error> {
         if !self.begin_opening() {
             let child = self.open(&["true".to_owned()]).await?;
@@ -148,7 +149,7 @@ impl SshLink {
         }
     }
 
-    /// Whether it is for the caller to open one.
+    /// Returns whether the caller should open the session.
     fn begin_opening(&self) -> bool {
         let few = self.few_sessions();
         let mut ahead = self.ahead.lock().unwrap_or_else(PoisonError::into_inner);
@@ -159,7 +160,8 @@ impl SshLink {
         begin
     }
 
-    /// Says whether it stays: where a session was refused meanwhile, the one that was opened goes.
+    /// Stores the opened session, and returns whether it is kept. It is dropped if the host refused a session in the
+    /// meantime.
     fn opened(&self, next: Ahead) -> bool {
         let mut ahead = self.ahead.lock().unwrap_or_else(PoisonError::into_inner);
         let stays = matches!(*ahead, Ahead::Opening);
@@ -169,7 +171,7 @@ impl SshLink {
         stays
     }
 
-    /// The host refused a session: whoever needs one comes first.
+    /// Gives up the persistent session after the host refused a session, because commands that need one take priority.
     pub(super) fn drop_spare(&self) {
         *self.ahead.lock().unwrap_or_else(PoisonError::into_inner) = Ahead::Refused;
     }
@@ -178,7 +180,7 @@ impl SshLink {
         self.session_limit() < LEAST_SESSIONS
     }
 
-    /// `None` where all places are taken.
+    /// Returns `None` if all session slots are in use.
     async fn open_spare(&self, become_: Become) -> Result<Option<Spare>, openssh::Error> {
         let Ok(mark) = Mark::new() else { return Ok(None) };
         let words = super::framing::prefixed(become_, Privilege::Elevated, &["sh", "-c", TAKE, "sh", mark.text()]);
@@ -214,7 +216,8 @@ mod tests {
         assert_eq!(header(&mark, &["a\nb"]), None);
     }
 
-    /// What a session of this shell (one that is not called `sh`) says to `input`; its `sh` is that shell as well.
+    /// Returns the output of a session of this shell (which must not be named `sh`) for `input`. Its `sh` is the same
+    /// shell.
     fn session_of(shell: &[&str], input: &[u8]) -> Option<String> {
         let bin = tempfile::tempdir().unwrap();
         let wrapper = format!("#!/bin/sh\nexec {} \"$@\"\n", shell.join(" "));
@@ -230,8 +233,8 @@ mod tests {
         Some(String::from_utf8(output.stdout).unwrap())
     }
 
-    /// Bash reads a script byte by byte, others in blocks: neither leaves anything of one that exits early to be taken for
-    /// the next one's arguments.
+    /// Bash reads a script byte by byte, and other shells read in blocks. Neither may leave part of a script that exits
+    /// early to be read as the next script's arguments.
     #[test]
     fn nothing_of_a_script_is_left_for_the_next_in_any_shell() {
         let mark = Mark::fixed("quorate-00ff");
@@ -242,12 +245,12 @@ mod tests {
             let Some(said) = session_of(shell, &one("first")) else { continue };
             tried += 1;
             assert!(said.ends_with("got first\n\nquorate-00ff-end 3\n"), "{shell:?}: {said}");
-            // Read ahead in blocks would eat a second one that is sent too early; bash takes both.
+            // A shell that reads in blocks would swallow a second request that is sent too early. Bash runs both.
             if shell[0] == "bash" {
                 let said = session_of(shell, &[one("first"), one("second")].concat()).unwrap();
                 assert!(said.ends_with("got second\n\nquorate-00ff-end 3\n") && !said.contains("never"), "{said}");
             }
-            // What is no header ends the session and is not run.
+            // An invalid header ends the session, and nothing is run.
             for garbage in ["exit\n", "2\necho ran\necho ran\n", "quorate-00f 0\necho ran\n", "\n"] {
                 let said = session_of(shell, &[garbage.as_bytes(), &one("first")].concat()).unwrap();
                 assert_eq!(said, "", "{shell:?}: {garbage}");
@@ -256,7 +259,7 @@ mod tests {
         assert!(tried > 0);
     }
 
-    /// The mark of the session that waits, once one does.
+    /// Waits for an idle persistent session, and returns its marker.
     async fn waiting(host: &Host) -> String {
         let Link::Ssh(ssh) = host.link() else { panic!("a local host has no sessions") };
         let until = Instant::now() + Duration::from_secs(20);
@@ -266,7 +269,7 @@ mod tests {
             }
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
-        panic!("no session waits");
+        panic!("no session is idle");
     }
 
     async fn echoes(host: &Host) {
@@ -287,11 +290,11 @@ mod tests {
         assert_eq!(waiting(&host).await, first);
         echoes(&host).await;
         assert_eq!(waiting(&host).await, first);
-        // An argument of several lines goes the other way, and leaves the session alone.
+        // A multi-line argument uses a normal session, and leaves the persistent one alone.
         let output = host.script(&ECHO, &["a\nb"]).await.unwrap();
         assert_eq!(output.stdout, b"a\nb|C");
         assert_eq!(waiting(&host).await, first);
-        // Two at once: one of them has a session of its own.
+        // Of two concurrent scripts, one gets its own session.
         tokio::join!(echoes(&host), echoes(&host));
         assert_eq!(waiting(&host).await, first);
     }
@@ -318,7 +321,7 @@ mod tests {
             said.starts_with("none\n") && said.ends_with("\nnothing to read\n") && !said.contains("\n/\n"),
             "{said}"
         );
-        // Output without an end of line, of many pieces, and none at all.
+        // Output without a final newline, output in many chunks, and no output.
         let much = "i=0; while [ $i -lt 3000 ]; do printf %0100d $i; i=$((i+1)); done; printf tail >&2";
         let output = host.script(&script(much), &[]).await.unwrap();
         assert_eq!((output.stdout.len(), &output.stderr[..]), (300_000, &b"tail"[..]));
@@ -334,7 +337,7 @@ mod tests {
         let host = sshd.connect().await;
         host.be_ready();
         let first = waiting(&host).await;
-        // The session itself is killed: how its script ended is not known, and it is not run a second time.
+        // The session itself is killed. The script's exit status is unknown, and it is not run again.
         let output = host.script(&script("echo begun; kill -KILL $PPID; sleep 1"), &[]).await.unwrap();
         assert_eq!((output.status, &output.stdout[..]), (None, &b"begun\n"[..]));
         host.be_ready();
@@ -345,7 +348,7 @@ mod tests {
         assert!(matches!(host.script(&hangs, &[]).await, Err(HostError::Deadline { .. })));
         let until = Instant::now() + Duration::from_secs(10);
         while Command::new("pgrep").args(["-f", "^sleep 77.25"]).output().unwrap().status.success() {
-            assert!(Instant::now() < until, "the script was not ended");
+            assert!(Instant::now() < until, "the script was not stopped");
         }
         echoes(&host).await;
         assert_ne!(waiting(&host).await, second);
@@ -358,7 +361,7 @@ mod tests {
         let host = sshd.connect().await;
         host.be_ready();
         let mark = waiting(&host).await;
-        // It may not have become a process yet.
+        // The process may not exist yet.
         let until = Instant::now() + Duration::from_secs(10);
         while !Command::new("pkill").args(["-KILL", "-f", &mark]).status().unwrap().success() {
             assert!(Instant::now() < until, "the session has no process");

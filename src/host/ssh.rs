@@ -1,4 +1,4 @@
-//! One SSH connection: the system's `ssh` as master in the background, and sessions through its control socket.
+//! One SSH connection: the system's `ssh` runs as a master in the background, and sessions use its control socket.
 
 use std::io::Write;
 use std::num::NonZeroU32;
@@ -21,35 +21,37 @@ use super::plain_path;
 use super::spare::Slot;
 use crate::spec::model::{Become, Ssh};
 
-/// Sessions at a time through one connection: below sshd's usual `MaxSessions 10`. Lowered when the host refuses one.
+/// The maximum number of concurrent sessions on one connection, below sshd's usual `MaxSessions 10`. It is lowered if
+/// the host refuses a session.
 const MOST_SESSIONS: usize = 8;
 
-/// A host takes a moment to free the slot of a session that has just ended: how often, and how long apart, the last
-/// slot is asked for again.
+/// How many times to retry for the last session slot. A host takes a moment to free the slot of a session that has just
+/// ended.
 const SLOT_TRIES: u32 = 40;
-/// Between two tries for a free session.
+/// The pause between two attempts to get a session slot.
 const SLOT_WAIT: Duration = Duration::from_millis(25);
 
 /// How long the master outlives a controller that was killed.
 const LINGER: NonZeroU32 = NonZeroU32::new(5).unwrap();
 
-/// A host that does not answer for this many seconds, three times in a row, is gone.
+/// The keepalive interval in seconds. After three missed keepalives in a row, the connection counts as lost.
 const ALIVE_INTERVAL: u32 = 5;
 
-/// What logging in may take beyond the TCP connection.
+/// The time allowed for logging in, in addition to the TCP connect timeout.
 const LOGIN_TIME: Duration = Duration::from_secs(20);
 
-/// Most bytes of ssh's own log that are read for a reason.
+/// The maximum amount of ssh's log that is read to explain an error.
 const LOG_LIMIT: usize = 64 * 1024;
 
-/// All arguments of one command: the remote shell takes them as a single word of at most 128 KiB.
+/// The maximum total size of a command's arguments. The remote shell receives them as a single argument of at most 128
+/// KiB.
 const WORDS_LIMIT: usize = 96 * 1024;
 
 pub(super) struct SshLink {
     session: Arc<openssh::Session>,
     sessions: Arc<Semaphore>,
     session_limit: AtomicUsize,
-    /// Keeps the master alive while we live, idle or not, and ends it when we go.
+    /// Keeps the master alive while quorate runs, even when idle, and ends it when quorate exits.
     anchor: UnixStream,
     dir: TempDir,
     forwards: Forwards,
@@ -63,14 +65,14 @@ impl SshLink {
         }
         let dir = control_dir::create(socket_dir).map_err(|error| {
             Trouble::new(
-                format!("no folder for the SSH control socket in {}: {error}", socket_dir.display()),
-                "make that folder writable, or choose another state directory",
+                format!("cannot create a directory for the SSH control socket in {}: {error}", socket_dir.display()),
+                "make that directory writable, or choose another state directory",
             )
         })?;
         launch_master(ssh, dir.path()).await?;
         let socket = dir.path().join(control_dir::SOCKET);
         let anchor = UnixStream::connect(&socket).map_err(|error| {
-            Trouble::new(format!("ssh logged in and ended again: {error}"), "try `ssh` by hand and see what it says")
+            Trouble::new(format!("ssh logged in and then exited: {error}"), "run `ssh` by hand to see the error")
         })?;
         Ok(Self {
             session: Arc::new(openssh::Session::resume_mux(socket.into_boxed_path(), None)),
@@ -99,17 +101,17 @@ impl SshLink {
         self.dir.path().join(control_dir::LOG)
     }
 
-    /// Why the connection went, by ssh's own log.
+    /// Returns why the connection was lost, according to ssh's log.
     pub(super) fn why_lost(&self) -> String {
         last_line(&read_log(&self.log())).unwrap_or_else(|| "the SSH connection is closed".into())
     }
 
-    /// Sessions at a time, as far as the host has told.
+    /// Returns the host's limit on concurrent sessions, as far as it is known.
     pub(super) fn session_limit(&self) -> usize {
         self.session_limit.load(Ordering::Relaxed)
     }
 
-    /// Where nobody waits for a place; else `None`.
+    /// Spawns a command only if a session slot is free right now. Otherwise returns `None`.
     pub(super) async fn spawn_at_once(&self, words: &[String]) -> Result<Option<Running>, openssh::Error> {
         let Ok(permit) = Arc::clone(&self.sessions).try_acquire_owned() else { return Ok(None) };
         let child = self.open(words).await?;
@@ -121,17 +123,18 @@ impl SshLink {
         self.running(child, Some(permit))
     }
 
-    /// A session that stays: its place is taken out of those that commands take turns in.
+    /// Spawns a long-lived session, and permanently removes its slot from the pool that commands share.
     pub(super) async fn spawn_resident(&self, words: &[String]) -> Result<Running, LinkError> {
         let (child, permit) = self.open_in_turn(words).await?;
-        // Where it was the last place, it goes back: who asked for it has to see whether there is room for another.
+        // The last slot is returned to the pool. The caller must then check whether the host allows another session.
         if !self.lower_limit(permit) {
-            tracing::debug!("the host allows one session a connection");
+            tracing::debug!("the host allows only one session per connection");
         }
         self.running(child, None)
     }
 
-    /// Whether one more session can be opened beside those that are. It is tried with the one that scripts will run in.
+    /// Whether one more session can be opened next to the existing ones. It is tested by opening the persistent script
+    /// session.
     pub(super) async fn has_room(self: &Arc<Self>, become_: Become) -> bool {
         for _ in 0..SLOT_TRIES {
             match self.open_one_more(become_).await {
@@ -140,7 +143,7 @@ impl SshLink {
                     self.drop_spare();
                     tokio::time::sleep(SLOT_WAIT).await;
                 }
-                // Something else is wrong: whoever needs the session will find out what.
+                // This is a different problem, which the next use of a session will report.
                 Err(_) => return true,
             }
         }
@@ -152,7 +155,7 @@ impl SshLink {
         words: &[String],
     ) -> Result<(openssh::Child<Arc<openssh::Session>>, OwnedSemaphorePermit), LinkError> {
         if words.iter().map(|word| word.len() + 1).sum::<usize>() > WORDS_LIMIT {
-            return Err(LinkError::Start(format!("its arguments are longer than {WORDS_LIMIT} bytes in all")));
+            return Err(LinkError::Start(format!("its arguments exceed {WORDS_LIMIT} bytes in total")));
         }
         let mut tries = 0;
         loop {
@@ -167,7 +170,7 @@ impl SshLink {
                     if !self.lower_limit(permit) {
                         tries += 1;
                         if tries > SLOT_TRIES {
-                            let reason = "the host refuses a session: see MaxSessions in its sshd_config";
+                            let reason = "the host refuses a session: check MaxSessions in its sshd_config";
                             return Err(LinkError::Start(reason.into()));
                         }
                         tokio::time::sleep(SLOT_WAIT).await;
@@ -189,7 +192,8 @@ impl SshLink {
         command.spawn().await
     }
 
-    /// The host takes fewer sessions at a time than we thought: one permit goes for good. False when it was the last.
+    /// Permanently drops one permit, because the host allows fewer concurrent sessions than assumed. Returns false if
+    /// it was the last permit.
     fn lower_limit(&self, permit: OwnedSemaphorePermit) -> bool {
         let lowered = self
             .session_limit
@@ -215,9 +219,10 @@ impl SshLink {
             let _permit = permit;
             match child.wait().await {
                 Ok(status) => Ok(Ended::from(status)),
-                // The crate reads exit code 127 this way, whoever gave it.
+                // The openssh crate reports any exit code 127 this way.
                 Err(openssh::Error::Remote(_)) => Ok(Ended::Code(127)),
-                // No exit code: a signal ended the process, or the connection is gone. A master that answers is not gone.
+                // Without an exit code, either a signal ended the process or the connection was lost. If the master
+                // responds, it was a signal.
                 Err(openssh::Error::RemoteProcessTerminated) if session.check().await.is_ok() => Ok(Ended::Signal),
                 Err(error) => Err(LinkError::Lost(last_line(&read_log(&log)).unwrap_or_else(|| chain(&error)))),
             }
@@ -232,10 +237,10 @@ impl SshLink {
 }
 
 impl Drop for SshLink {
-    /// Tells the master to end. Should that fail, it ends by itself once the anchor is closed.
+    /// Tells the master to exit. If that fails, it exits by itself once the anchor is closed.
     fn drop(&mut self) {
-        // PROTOCOL.mux of OpenSSH: MUX_MSG_HELLO version 4, then MUX_C_TERMINATE with a request id; each packet is
-        // its length, then its words, big endian.
+        // See OpenSSH's PROTOCOL.mux: MUX_MSG_HELLO version 4, then MUX_C_TERMINATE with a request ID. Each packet is
+        // its length followed by its words, in big-endian order.
         let words: [u32; 6] = [8, 0x0000_0001, 4, 8, 0x1000_0005, 0];
         let packet: Vec<u8> = words.iter().flat_map(|word| word.to_be_bytes()).collect();
         let _ = self.anchor.set_nonblocking(true);
@@ -243,8 +248,8 @@ impl Drop for SshLink {
     }
 }
 
-/// Host keys are checked strictly. Only where that fails does it matter whether the user's own ssh configuration asks for less: to ask
-/// ssh takes a moment, and most hosts are known.
+/// Starts the master with strict host key checking. The user's ssh configuration is only consulted for a more lenient
+/// setting if that fails, because querying it takes time and most hosts are known.
 async fn launch_master(ssh: &Ssh, dir: &Path) -> Result<(), Trouble> {
     let log = dir.join(control_dir::LOG);
     let linked = plain_path::link_files(ssh, dir).map_err(|error| {
@@ -264,14 +269,14 @@ async fn launch_master(ssh: &Ssh, dir: &Path) -> Result<(), Trouble> {
     strict
 }
 
-/// What `StrictHostKeyChecking` of the user's ssh configuration says for a host, if it lets unknown keys through. A file of keys that the
-/// spec names is meant to be held against.
+/// Returns the host's `StrictHostKeyChecking` from the user's ssh configuration, if it accepts unknown keys. A
+/// known_hosts file that the spec names is always enforced.
 async fn lenience_of_config(ssh: &Ssh, dir: &Path) -> Option<&'static str> {
     if ssh.known_hosts_file.is_some() {
         return None;
     }
     let mut command = ssh_command();
-    // The first of two values counts, and what is asked for is the configuration's.
+    // ssh uses the first value of an option, so pass none in order to see the configured one.
     let arguments = master_arguments(ssh, dir, None);
     let asked = command.arg("-G").args(arguments).stdout(Stdio::piped()).output();
     let answer = tokio::time::timeout(LOGIN_TIME, asked).await.ok()?.ok()?;
@@ -289,17 +294,17 @@ fn ssh_command() -> tokio::process::Command {
     command
 }
 
-/// `host_keys`: how strictly they are checked, as `StrictHostKeyChecking` has it. `linked` is `ssh` with plain paths.
+/// `host_keys` is the value for `StrictHostKeyChecking`. `linked` is `ssh` with plain paths.
 async fn launch_with(ssh: &Ssh, linked: &Ssh, dir: &Path, host_keys: &str) -> Result<(), Trouble> {
     let log = dir.join(control_dir::LOG);
     let mut command = ssh_command();
-    // Ctrl-C is for quorate: a reconnect in the middle of a step has to survive it.
+    // Keep Ctrl-C away from ssh, because a reconnect in the middle of a step must survive it.
     command.args(master_arguments(linked, dir, Some(host_keys))).process_group(0);
     let mut master = command.spawn().map_err(|error| match error.kind() {
         std::io::ErrorKind::NotFound => {
             Trouble::new("the program `ssh` was not found", "install the OpenSSH client (package openssh-client)")
         }
-        _ => Trouble::new(format!("ssh cannot be started: {error}"), "see the reason above"),
+        _ => Trouble::new(format!("cannot start ssh: {error}"), "see the reason above"),
     })?;
     let bound = ssh.connect_timeout.duration() + LOGIN_TIME;
     match tokio::time::timeout(bound, master.wait()).await {
@@ -310,14 +315,15 @@ async fn launch_with(ssh: &Ssh, linked: &Ssh, dir: &Path, host_keys: &str) -> Re
         }
         Ok(Err(error)) => Err(Trouble::new(format!("waiting for ssh: {error}"), "see the reason above")),
         Err(_) => Err(Trouble::new(
-            format!("not logged in after {bound:?}"),
-            "see whether `ssh` by hand asks for something (a passphrase, a touch of a security key), or raise connect_timeout",
+            format!("the login did not complete within {bound:?}"),
+            "run `ssh` by hand to check whether it prompts for something (a passphrase, or a touch of a security \
+             key), or raise connect_timeout",
         )),
     }
 }
 
-/// Everything about the connection itself comes from here or from the user's ssh configuration; nothing that a
-/// configuration may add for people (forwards, agents, commands to run) is taken along.
+/// Returns the master's arguments. Connection settings come from here or from the user's ssh configuration, but
+/// interactive extras in that configuration (forwards, agents, commands to run) are disabled.
 fn master_arguments(ssh: &Ssh, dir: &Path, host_keys: Option<&str>) -> Vec<std::ffi::OsString> {
     let mut args: Vec<std::ffi::OsString> = vec!["-E".into(), dir.join(control_dir::LOG).into()];
     args.extend(["-S".into(), dir.join(control_dir::SOCKET).into()]);
@@ -360,7 +366,7 @@ fn master_arguments(ssh: &Ssh, dir: &Path, host_keys: Option<&str>) -> Vec<std::
     args
 }
 
-/// The end of ssh's log; empty when there is none.
+/// Returns the end of ssh's log, or nothing if there is no log.
 pub(super) fn read_log(path: &Path) -> Vec<u8> {
     let mut bytes = std::fs::read(path).unwrap_or_default();
     let from = bytes.len().saturating_sub(LOG_LIMIT);
@@ -371,7 +377,7 @@ fn refused_by_limit(error: &openssh::Error) -> bool {
     matches!(error, openssh::Error::SshMux(_)) && chain(error).contains("refused by peer")
 }
 
-/// An error with all its causes.
+/// Formats an error with all its causes.
 pub(super) fn chain(error: &dyn std::error::Error) -> String {
     let mut text = error.to_string();
     let mut cause = error.source();

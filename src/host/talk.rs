@@ -1,4 +1,4 @@
-//! One script in a session that stays: what it prints ends with a mark, not with the stream.
+//! Runs one script in a persistent session, where its output ends with a marker instead of the end of the stream.
 
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
@@ -7,18 +7,18 @@ use super::link::Running;
 use super::perform::{Broken, PIECE, Tail, Watch};
 use crate::units::Bytes;
 
-/// What came of it.
+/// The result of a script.
 pub(super) struct Talk {
-    /// How the script ended; `None` where the stream ended before that was told.
+    /// The script's exit status. `None` if the stream ended before it was reported.
     pub status: Option<i32>,
-    /// Both streams have told the end: another script may follow.
+    /// Both streams delivered the end marker, so another script may follow.
     pub whole: bool,
     pub stderr: Vec<u8>,
-    /// What stood before the mark, on both streams, where that never came.
+    /// The output on both streams before the start marker, for when that never arrived.
     pub noise: [Vec<u8>; 2],
 }
 
-/// Sends `input` and reads until both streams have told the end.
+/// Sends `input`, and reads until both streams have delivered the end marker.
 pub(super) async fn talk(
     running: &mut Running,
     mark: &Mark,
@@ -28,7 +28,7 @@ pub(super) async fn talk(
 ) -> Result<Talk, Broken> {
     let Running { stdin, stdout, stderr, .. } = running;
     let send = async {
-        // A session that has ended takes no input: the streams tell it.
+        // A session that has ended rejects the input, which the output streams will show.
         if stdin.write_all(input).await.is_ok() {
             let _ = stdin.flush().await;
         }
@@ -134,10 +134,10 @@ async fn read_err(
     Ok(told)
 }
 
-/// Finds the line that tells the end, in a stream that comes in pieces.
+/// Finds the end marker's line in a stream that arrives in chunks.
 struct EndFinder {
     mark: Vec<u8>,
-    /// What may be the beginning of that line.
+    /// Bytes that may be the start of that line.
     held: Vec<u8>,
 }
 
@@ -146,7 +146,7 @@ impl EndFinder {
         Self { mark: format!("\n{}-end", mark.text()).into_bytes(), held: Vec::new() }
     }
 
-    /// What stands before the line, and the rest of the line once it is whole.
+    /// Returns the output before the line, and the rest of the line once it is complete.
     fn feed(&mut self, piece: &[u8]) -> (Vec<u8>, Option<Vec<u8>>) {
         self.held.extend_from_slice(piece);
         let found = self.held.windows(self.mark.len()).position(|part| part == self.mark);
@@ -162,7 +162,7 @@ impl EndFinder {
         (before, Some(line))
     }
 
-    /// What was held back, once nothing more comes.
+    /// Returns the bytes that were held back, at the end of the stream.
     fn rest(self) -> Vec<u8> {
         self.held
     }
@@ -187,7 +187,11 @@ mod tests {
                         before.extend(more);
                         line = end;
                     }
-                    assert_eq!((&before[..], line.as_deref()), (text, Some(&b" 3"[..])), "cut at {first} and {second}");
+                    assert_eq!(
+                        (&before[..], line.as_deref()),
+                        (text, Some(&b" 3"[..])),
+                        "split at {first} and {second}"
+                    );
                     assert_eq!(finder.rest(), b"");
                 }
             }

@@ -1,4 +1,4 @@
-//! The room as a whole, on this machine and through a real sshd.
+//! Tests the whole module, locally and through a real sshd.
 
 mod lock;
 pub(crate) mod sshd;
@@ -51,7 +51,7 @@ fn local() -> Connection {
     Connection::Local { become_: Become::No }
 }
 
-/// Both kinds of host that this machine offers.
+/// Returns both kinds of host that this machine offers: local and SSH.
 async fn hosts() -> Vec<(Host, Option<Sshd>)> {
     let sshd = Sshd::start("");
     vec![(Host::connect(&local(), Path::new("/nonexistent")).await.unwrap(), None), (sshd.connect().await, Some(sshd))]
@@ -131,14 +131,14 @@ async fn a_command_that_is_overdue_ends_on_its_host() {
         let pid = std::fs::read_to_string(&pid_file).unwrap();
         let proc = format!("/proc/{}", pid.trim());
         wait_until("the process is gone", || !Path::new(&proc).exists()).await;
-        assert!(host.run(&Command::new("true", &[])).await.unwrap().success(), "the host is usable after that");
+        assert!(host.run(&Command::new("true", &[])).await.unwrap().success(), "the host is still usable");
     }
 }
 
 async fn wait_until(what: &str, done: impl Fn() -> bool) {
     let deadline = Instant::now() + Duration::from_secs(20);
     while !done() {
-        assert!(Instant::now() < deadline, "waited in vain: {what}");
+        assert!(Instant::now() < deadline, "timed out waiting until {what}");
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
 }
@@ -181,11 +181,11 @@ async fn a_script_has_no_input_and_runs_whole_or_not_at_all() {
         assert_eq!(host.script(&code, &[]).await.unwrap().status, Some(7));
         let last = Script { text: "false # a comment", ..ECHO };
         assert_eq!(host.script(&last, &[]).await.unwrap().status, Some(1));
-        // What a cut connection leaves of a script.
+        // A script that a lost connection has truncated.
         let whole = whole_script("echo one\necho two");
         for cut in 1..whole.len() - 20 {
             let output = host.run(&Command::new("sh", &["-s"]).stdin(&whole[..cut])).await.unwrap();
-            assert_eq!(output.stdout, b"", "cut at {cut}");
+            assert_eq!(output.stdout, b"", "truncated at {cut}");
             if host.label() != "local" {
                 break;
             }
@@ -263,17 +263,17 @@ async fn a_file_with_another_digest_never_gets_its_name() {
         let target = folder.join("etcd");
         let remote = target.to_str().unwrap().to_owned();
         let error = host.send_file(&source, &remote, 0o755, sha256(b"as promised"), &|_| {}).await.unwrap_err();
-        assert!(error.to_string().contains("another digest"), "{error}");
+        assert!(error.to_string().contains("different digest"), "{error}");
         assert_eq!(std::fs::read_dir(&folder).unwrap().count(), 0, "nothing is left");
 
         std::fs::write(&target, b"old").unwrap();
         host.send_file(&source, &remote, 0o755, sha256(b"as promised"), &|_| {}).await.unwrap_err();
-        assert_eq!(std::fs::read(&target).unwrap(), b"old", "what was there stays");
+        assert_eq!(std::fs::read(&target).unwrap(), b"old", "the existing file is unchanged");
 
         let error = host.send_file(&source, folder.to_str().unwrap(), 0o755, sha256(b"x"), &|_| {}).await.unwrap_err();
-        assert!(error.to_string().contains("folder of that name"), "{error}");
+        assert!(error.to_string().contains("directory with that name"), "{error}");
         let error = host.send_file(&source, "/proc/x/y", 0o755, sha256(b"flipped"), &|_| {}).await.unwrap_err();
-        assert!(error.to_string().contains("folder cannot be made"), "{error}");
+        assert!(error.to_string().contains("directory cannot be created"), "{error}");
         for bad in ["relative", "/ends/with/", ""] {
             assert!(host.send_file(&source, bad, 0o755, sha256(b"flipped"), &|_| {}).await.is_err());
         }
@@ -287,7 +287,7 @@ async fn dials_what_listens_on_the_host() {
         for address in ["127.0.0.1", "localhost", "::1", "[::1]"] {
             let bare = address.trim_matches(['[', ']']);
             let Ok(listener) = tokio::net::TcpListener::bind((bare, 0)).await else {
-                println!("skipped: {address} cannot be listened on");
+                println!("skipped: cannot listen on {address}");
                 continue;
             };
             let port = listener.local_addr().unwrap().port();
@@ -378,7 +378,7 @@ async fn host_and_user_keys_are_checked_and_the_fix_is_named() {
     let empty = sshd.path("empty");
     std::fs::write(&empty, "").unwrap();
     let unknown = connect_error(Ssh { known_hosts_file: Some(empty), ..sshd.ssh() }).await;
-    assert!(unknown.contains("host key is unknown") && unknown.contains("do: compare"), "{unknown}");
+    assert!(unknown.contains("host key is unknown") && unknown.contains("compare the key's fingerprint"), "{unknown}");
 
     let changed = sshd.path("changed");
     let other_key = std::fs::read_to_string(sshd.path("stranger.pub")).unwrap();
@@ -387,7 +387,7 @@ async fn host_and_user_keys_are_checked_and_the_fix_is_named() {
     let changed = connect_error(Ssh { known_hosts_file: Some(changed), ..sshd.ssh() }).await;
     assert!(changed.contains("host key has changed") && changed.contains("ssh-keygen -R"), "{changed}");
 
-    // Who has told ssh to take unknown hosts has told quorate.
+    // If the user's ssh configuration accepts unknown hosts, so does quorate.
     for (checking, is_taken) in [("no", true), ("accept-new", true), ("ask", false)] {
         let config = sshd.path("config");
         let text = format!("StrictHostKeyChecking {checking}\nUserKnownHostsFile {}\n", sshd.path("none").display());
@@ -398,7 +398,7 @@ async fn host_and_user_keys_are_checked_and_the_fix_is_named() {
     }
 
     let refused = connect_error(Ssh { identity_file: Some(sshd.path("stranger")), ..sshd.ssh() }).await;
-    assert!(refused.contains("none of our keys") && refused.contains("authorized_keys"), "{refused}");
+    assert!(refused.contains("none of the offered keys") && refused.contains("authorized_keys"), "{refused}");
 
     let nobody = connect_error(Ssh { destination: "no-such-host.invalid".into(), ..sshd.ssh() }).await;
     assert!(nobody.contains("no-such-host.invalid") && nobody.contains("do: correct the name"), "{nobody}");
@@ -408,8 +408,8 @@ async fn host_and_user_keys_are_checked_and_the_fix_is_named() {
 
     let free = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
     let closed = connect_error(Ssh { port: Some(free), ..sshd.ssh() }).await;
-    assert!(closed.contains("nothing listens there"), "{closed}");
-    assert_eq!(std::fs::read_dir(sshd.path("sockets")).unwrap().count(), 0, "no folder is left behind");
+    assert!(closed.contains("nothing listens on that port"), "{closed}");
+    assert_eq!(std::fs::read_dir(sshd.path("sockets")).unwrap().count(), 0, "no directory is left behind");
 }
 
 #[tokio::test]
@@ -456,8 +456,8 @@ async fn sudo_is_used_and_its_refusals_are_told_apart() {
 
     with_sudo("echo 'sudo: a password is required' >&2; exit 1");
     let error = host.run(&command).await.unwrap_err().advised().pack();
-    assert!(error.contains("sudo wants a password") && error.contains("NOPASSWD"), "{error}");
-    // A command that fails by itself and talks of sudo is no refusal of sudo.
+    assert!(error.contains("sudo requires a password") && error.contains("NOPASSWD"), "{error}");
+    // A command that fails by itself and mentions sudo is not a sudo refusal.
     let output = host
         .run(
             &Command::new("sh", &["-c", "echo 'sudo: a password is required' >&2; exit 1"]).privilege(Privilege::Login),
@@ -485,10 +485,10 @@ async fn a_command_whose_connection_is_killed_is_ended_there_and_the_connection_
     assert!(std::process::Command::new("kill").args(["-9", &masters[0].to_string()]).status().unwrap().success());
     let error = tokio::time::timeout(Duration::from_secs(20), running).await.unwrap().unwrap().unwrap_err();
     assert!(matches!(error, HostError::Interrupted { .. }), "{error}");
-    // Nothing of the command goes on beside what is done next.
+    // No part of the command keeps running alongside the next action.
     let pid = std::fs::read_to_string(&started).unwrap();
     assert!(!Path::new(&format!("/proc/{}", pid.trim())).exists());
-    assert!(host.run(&Command::new("true", &[])).await.unwrap().success(), "it was made again");
+    assert!(host.run(&Command::new("true", &[])).await.unwrap().success(), "the connection was reestablished");
 }
 
 #[tokio::test]
@@ -504,7 +504,7 @@ async fn a_connection_that_went_while_nothing_ran_is_made_again() {
     assert!(host.run(&Command::new("true", &[])).await.unwrap().success());
     sshd.end_sessions();
     wait_until("the master is gone", || sshd.masters().is_empty()).await;
-    // Several at once: one connects, all go on.
+    // With several concurrent commands, one reconnects and all continue.
     let all = (0..4).map(|_| async { host.run(&Command::new("true", &[])).await.unwrap().success() });
     assert!(futures_util::future::join_all(all).await.into_iter().all(|success| success));
     assert_eq!(sshd.masters().len(), 1);
@@ -522,7 +522,7 @@ async fn a_host_that_stays_away_is_given_up_after_a_bounded_time() {
     let begun = Instant::now();
     let error = host.run(&Command::new("true", &[])).await.unwrap_err();
     assert!(
-        matches!(error, HostError::Lost { .. }) && error.to_string().contains("for 4s it could not be made again"),
+        matches!(error, HostError::Lost { .. }) && error.to_string().contains("could not reconnect within 4s"),
         "{error}"
     );
     let took = begun.elapsed();
@@ -556,7 +556,7 @@ async fn the_connection_goes_with_its_last_clone() {
     assert_eq!(std::fs::read_dir(sshd.path("sockets")).unwrap().count(), 0);
 }
 
-/// Not a test of its own: what the next one starts and kills.
+/// Not a real test: the next test starts and kills this.
 #[tokio::test]
 #[ignore = "started by a_killed_controller_leaves_no_connection_behind"]
 async fn controller_that_is_killed() {
@@ -589,7 +589,7 @@ async fn a_killed_controller_leaves_no_connection_behind() {
     let leftovers = || std::fs::read_dir(sshd.path("sockets")).unwrap().count();
     assert_eq!(leftovers(), 1);
     drop(sshd.connect().await);
-    assert_eq!(leftovers(), 0, "the next start sweeps what was left");
+    assert_eq!(leftovers(), 0, "the next connection removes the leftovers");
 }
 
 #[tokio::test]
@@ -598,9 +598,9 @@ async fn an_idle_connection_stays_open() {
     let sshd = Sshd::start("");
     let host = sshd.connect().await;
     assert!(host.run(&Command::new("true", &[])).await.unwrap().success());
-    // Longer than the master lingers once its controller is gone.
+    // This is longer than the master outlives its controller.
     let idle = Instant::now() + Duration::from_secs(7);
-    wait_until("seven idle seconds", || sshd.masters().is_empty() || Instant::now() > idle).await;
+    wait_until("seven idle seconds have passed", || sshd.masters().is_empty() || Instant::now() > idle).await;
     assert!(host.run(&Command::new("true", &[])).await.unwrap().success());
 }
 

@@ -1,4 +1,4 @@
-//! Puts files on a host: never half a file under its final name, and nothing left of one that failed.
+//! Uploads files to a host. A partial file never has the final name, and a failed upload leaves nothing behind.
 
 use std::path::Path;
 use std::time::Duration;
@@ -13,16 +13,17 @@ use super::perform::{Input, Job};
 use super::{Host, HostError};
 use crate::units::{Bytes, Sha256};
 
-/// Is the file there already? Arguments: target, digest, mode.
+/// Checks whether the file already exists. Arguments: target, digest, mode.
 const CHECK: &str = "t=$1; [ -L \"$t\" ] && exit 4; [ -d \"$t\" ] && exit 3; [ -f \"$t\" ] || exit 4; \
     s=$(openssl dgst -sha256 -r 2>/dev/null < \"$t\") || s=$(sha256sum < \"$t\") || exit 5; \
     [ \"${s%% *}\" = \"$2\" ] || exit 4; chmod \"$3\" \"$t\" || exit 11";
 
-/// Takes the file from standard input. Arguments: target, part file, digest, mode, and of how many pieces of which size to say
-/// that they were written (see [`super::pace`]; a dd that cannot count whole pieces says it before). Input that ends early (a cut
-/// connection) gives another digest, and the part file goes. At the end it says what the file is, for whoever wants to know
-/// later whether that digest is still true. Nobody waits until the file is on the disk, but it begins to go there: who needs it
-/// there has less to wait for. Should the power go before, it has another digest, and whoever uses a file that was sent looks at that first.
+/// Stores the file from stdin. Arguments: target, partial file, digest, mode, and the number and size of the chunks to
+/// acknowledge (see [`super::pace`]; if dd cannot read full blocks, all are acknowledged up front). Input that ends
+/// early, as after a lost connection, has a different digest, so the partial file is removed. At the end the script
+/// prints the file's fingerprint, which later shows whether the digest is still valid. It starts syncing the file
+/// without waiting, which shortens a later sync. After a power loss the file may have a different digest, so every user
+/// of an uploaded file checks that first.
 const STORE: &str = "t=$1; p=$2; fail() { rm -f \"$p\"; exit \"$1\"; }; trap \"fail 9\" HUP INT TERM PIPE; \
     [ ! -d \"$t\" ] || [ -L \"$t\" ] || exit 3; d=${t%/*}/; [ -d \"$d\" ] || (umask 022; mkdir -p \"$d\") || exit 6; umask 077; \
     n=$5; dd count=0 iflag=fullblock status=none < /dev/null > /dev/null 2>&1 || while [ \"$n\" -gt 0 ]; do echo; n=$((n-1)); done; \
@@ -32,29 +33,31 @@ const STORE: &str = "t=$1; p=$2; fail() { rm -f \"$p\"; exit \"$1\"; }; trap \"f
     [ \"${s%% *}\" = \"$3\" ] || fail 8; chmod \"$4\" \"$p\" || fail 11; \
     mv -f \"$p\" \"$t\" || fail 10; LC_ALL=C stat -c %d:%i:%s:%y:%z \"$t\" 2>/dev/null; exit 0";
 
-/// The slowest line that a transfer is given time for, in bytes a second.
+/// The slowest connection that a transfer's timeout allows for, in bytes per second.
 const SLOWEST: u64 = 32 * 1024;
 
-/// What a transfer may take beyond moving its bytes: reading them back, waiting for the disk.
+/// The extra time for a transfer beyond sending its bytes: reading them back and waiting for the disk.
 const OVERHEAD: Duration = Duration::from_secs(120);
 
-/// A transfer that moves nothing for this long is given up. Reading back and syncing a big file moves nothing either.
+/// A transfer is abandoned after this long without progress. Reading back and syncing a large file also counts as no
+/// progress.
 pub const TRANSFER_STALL: Duration = Duration::from_secs(120);
 
 /// A file that was just stored.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Stored {
     pub size: Bytes,
-    /// What it was (device, inode, size, times) when its digest had been checked; empty where the host cannot say.
+    /// The file's fingerprint (device, inode, size, times) after its digest was verified. Empty if the host cannot
+    /// report it.
     pub print: String,
 }
 
-/// What it took to have a file on a host.
+/// What was needed to get a file onto a host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Sent {
-    /// All of it was sent.
+    /// The whole file was sent.
     Whole(Bytes),
-    /// It was there with that digest: nothing was sent.
+    /// The file already existed with that digest, so nothing was sent.
     AlreadyThere,
 }
 
@@ -71,7 +74,7 @@ impl Host {
         let check = ["-c", CHECK, "sh", remote, &digest.to_string(), &format!("{mode:04o}")];
         let mut nothing = tokio::io::sink();
         let there =
-            self.transfer_step("look for", &check, Input::Bytes(&[]), &mut nothing, remote, deadline(size)).await?;
+            self.transfer_step("check for", &check, Input::Bytes(&[]), &mut nothing, remote, deadline(size)).await?;
         match there.status {
             Some(0) => Ok(Sent::AlreadyThere),
             Some(4) => {
@@ -91,9 +94,10 @@ impl Host {
         progress: &(dyn Fn(Bytes) + Send + Sync),
     ) -> Result<Stored, HostError> {
         let (file, size) = self.open_local(local, remote).await?;
-        let suffix = random_suffix().map_err(|error| self.transfer(remote, format!("no random numbers: {error}")))?;
+        let suffix = random_suffix()
+            .map_err(|error| self.transfer(remote, format!("cannot generate random numbers: {error}")))?;
         let part = format!("{remote}.part-{suffix}");
-        // On this machine there is no sshd in between.
+        // A local transfer does not go through sshd, so it needs no pacing.
         let pieces = if matches!(self.link(), Link::Local) { 0 } else { pieces(size) };
         let (mut told, pace) = pace(pieces);
         let (digest, mode) = (digest.to_string(), format!("{mode:04o}"));
@@ -139,16 +143,16 @@ impl Host {
     }
 }
 
-/// The exit codes of [`CHECK`] and [`STORE`], in words, with what the host said.
+/// Describes an exit code of [`CHECK`] or [`STORE`], with the host's error message.
 fn why_not_stored(output: &Output) -> String {
     let said = last_line(&output.stderr).map(|line| format!(" ({line})")).unwrap_or_default();
     let reason = match output.status {
-        Some(3) => "there is a folder of that name",
-        Some(5) => "its digest cannot be taken on the host",
-        Some(6) => "its folder cannot be made",
+        Some(3) => "a directory with that name exists",
+        Some(5) => "its digest cannot be computed on the host",
+        Some(6) => "its directory cannot be created",
         Some(7) => "it cannot be written",
-        Some(8) => "what arrived has another digest than was promised; nothing of it was kept",
-        Some(9) | None => "it was interrupted; nothing of it was kept",
+        Some(8) => "the received file has a different digest than expected, and was discarded",
+        Some(9) | None => "the transfer was interrupted, and the partial file was discarded",
         Some(10) => "it cannot be renamed to its final name",
         Some(11) => "its mode cannot be set",
         Some(_) => "it could not be stored",

@@ -1,13 +1,13 @@
-//! What import could not read or was not allowed to ask, with advice in terms of import's own options.
+//! Explains what import could not read or was not authorized to query, with hints that use import's own options.
 //!
-//! Errors of the connection and of the etcd client advise changing the spec, which does not exist yet.
+//! The hints of connection and etcd client errors suggest changing the spec, which does not exist yet.
 
 use super::{Asked, PASSWORD, Reach};
 use crate::observe::inventory::{FailureKind, HostFacts, Inventory, MemberFacts, MemberView};
 use crate::plan::checks::advice::BECOME_ROOT;
 use crate::units::Advised;
 
-/// Explains why the member cannot be imported, if the cause is missing rights or credentials.
+/// Explains why the member cannot be imported, if the cause is missing permissions or credentials.
 pub(super) fn denial(view: &MemberView, asked: &Asked) -> Option<String> {
     let host = view.host.known()?;
     let explained = |seen: &str, advice: &str| Advised::new(format!("{}: {seen}", view.host_label), advice).pack();
@@ -19,7 +19,7 @@ pub(super) fn denial(view: &MemberView, asked: &Asked) -> Option<String> {
     let notes = host.notes.join("; ");
     if host.member.is_none() && is_running {
         let advice = if host.unprivileged { as_root(asked) } else { "fix that on the host, then import again" };
-        return Some(explained(&format!("etcd runs, but its configuration is unknown: {notes}"), advice));
+        return Some(explained(&format!("etcd is running, but its configuration is unknown: {notes}"), advice));
     }
     let kind = &view.failure.kind;
     if let FailureKind::Denied { error: seen } = kind {
@@ -30,7 +30,7 @@ pub(super) fn denial(view: &MemberView, asked: &Asked) -> Option<String> {
             return Some(explained("the unit is active, but this account cannot see its process", as_root(asked)));
         }
         if host.member.as_ref().is_some_and(|facts| facts.environment_unread && facts.config_file.is_none()) {
-            let seen = format!("this account may not read the environment of etcd, and etcd was not reached: {why}");
+            let seen = format!("this account cannot read the environment of etcd, and etcd is unreachable: {why}");
             return Some(explained(&seen, as_root(asked)));
         }
         if *kind == FailureKind::NotAsked {
@@ -69,12 +69,12 @@ fn to_pass_tls(asked: &Asked) -> &'static str {
 
 /// Whether the data directory was read from the member, and not derived from its unit or from a default.
 pub(super) fn is_data_dir_known(facts: &MemberFacts) -> bool {
-    // An account that may not read the environment of a process may not read its working directory either.
+    // An account that cannot read the environment of a process cannot read its working directory either.
     let is_absolute = facts.option("data-dir").is_some_and(|option| option.value.starts_with('/'));
     !facts.environment_unread || (is_absolute && !facts.is_guessed("data-dir"))
 }
 
-/// Describes the hosts on which the account can observe too little to import everything, or to upgrade.
+/// Describes the hosts on which the account lacks the permissions to import everything, or to upgrade.
 #[must_use]
 pub(crate) fn missing_rights(inventory: &Inventory) -> Option<String> {
     let is_limited = |host: &HostFacts| {

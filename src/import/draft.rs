@@ -1,4 +1,4 @@
-//! The spec that is looked with while nothing is known yet, and what the look says to look at next.
+//! The draft spec for the first observation, and the choice of what to observe next.
 
 use std::str::FromStr;
 
@@ -10,66 +10,66 @@ use crate::plan::host_of;
 use crate::plan::survey::Survey;
 use crate::units::MemberName;
 
-/// A host to look at.
+/// A host to observe.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Target {
-    /// What etcd calls the member there; not known before the first look, unless it was said.
+    /// The member's name in etcd. Unknown before the first observation, unless the user gave it.
     pub name: Option<MemberName>,
-    /// What ssh connects to; empty on this machine.
+    /// The SSH destination. Empty for the local machine.
     pub destination: String,
     pub port: Option<u16>,
-    /// Where the member that is meant serves clients, as the URL of an endpoint says it: several may run there.
+    /// The client port from the endpoint URL. It selects the member if several run on the host.
     pub client_port: Option<u16>,
     pub user: Option<String>,
-    /// The unit that runs the member there, where it is another one than on most hosts.
+    /// The unit that runs the member, if it differs from the unit on most hosts.
     pub unit: Option<String>,
 }
 
 impl Target {
-    /// A member of this name on this machine.
+    /// Returns the target for the named member on the local machine.
     #[must_use]
     pub fn here(name: MemberName) -> Self {
         Self { name: Some(name), ..Self::unnamed_here() }
     }
 
-    /// The member that this machine runs.
+    /// Returns the target for the member that runs on the local machine.
     #[must_use]
     pub fn unnamed_here() -> Self {
         Self { name: None, destination: String::new(), port: None, client_port: None, user: None, unit: None }
     }
 
-    /// It is on this machine, and nothing says that ssh is to go there.
+    /// Whether the target is the local machine and sets no SSH user or port.
     #[must_use]
     pub fn is_plainly_here(&self) -> bool {
         let is_loopback = self.destination.parse::<std::net::IpAddr>().is_ok_and(|address| address.is_loopback());
         (is_loopback || self.destination == "localhost") && self.port.is_none() && self.user.is_none()
     }
 
-    /// What it is called while nothing better is known.
+    /// Returns the member's name, or a placeholder while the name is unknown.
     pub(super) fn label(&self, place: usize) -> String {
         self.name.as_ref().map_or_else(|| format!("host-{}", place + 1), MemberName::to_string)
     }
 }
 
-/// Why a text names no host.
+/// The error from parsing a [`Target`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum TargetError {
     #[error(
-        "{0:?} names no host: write ADDRESS, or NAME=USER@ADDRESS:PORT with the parts that are needed (IPv6 with a port in \
-         []), or the URL of an endpoint"
+        "{0:?} is not a valid host: write ADDRESS, NAME=USER@ADDRESS:PORT with the parts that you need (put an IPv6 \
+         address in [] if it has a port), or an endpoint URL"
     )]
     NoHost(String),
     #[error(
-        "the port of a host is that of ssh, and {port} is one of etcd's: leave it out, or write the endpoint as a URL, \
+        "the port of a host is its SSH port, but {port} is an etcd port: omit it, or write the endpoint as a URL, \
          http://{host}:{port}"
     )]
     PortOfEtcd { host: String, port: u16 },
 }
 
-/// Where etcd serves clients and peers, now and in the days of 2.0.
+/// The client and peer ports of etcd, including the legacy ports of 2.0.
 const PORTS_OF_ETCD: [u16; 4] = [2379, 2380, 4001, 7001];
 
-/// The host of an endpoint's URL, and the port, which is etcd's, not that of ssh.
+/// Returns the host and port of an endpoint URL. The port is etcd's, not the SSH port.
 fn endpoint(text: &str) -> Option<(&str, Option<u16>)> {
     let rest = text.strip_prefix("http://").or_else(|| text.strip_prefix("https://"))?;
     let authority = rest.strip_suffix('/').unwrap_or(rest);
@@ -95,12 +95,12 @@ impl FromStr for Target {
             Some((host, "")) => (host, None),
             Some((host, port)) => (host, Some(port.strip_prefix(':').ok_or_else(wrong)?)),
             None => match rest.split_once(':') {
-                // More than one: an IPv6 address without a port.
+                // More than one colon means an IPv6 address without a port.
                 Some((host, port)) if !port.contains(':') => (host, Some(port)),
                 _ => (rest, None),
             },
         };
-        // Neither may be taken for an option of ssh.
+        // ssh must not mistake the host or the user for an option.
         let plain = |text: &str| {
             !text.is_empty()
                 && !text.starts_with('-')
@@ -118,10 +118,10 @@ impl FromStr for Target {
     }
 }
 
-/// Of the ports that stand in a draft for those that nobody knows yet.
+/// The first of the placeholder ports that a draft uses while the real ports are unknown.
 const FIRST_PORT: usize = 20_000;
 
-/// A spec to look with. The version in it is none: nothing is planned by it.
+/// Returns a draft spec to observe with. Its version is a placeholder, because nothing is planned from it.
 #[must_use]
 pub fn draft(asked: &Asked, state_dir: &str) -> String {
     let mut out = format!("quorate {{\n  state \"local\" {{ path = {} }}\n}}\n", quoted(state_dir));
@@ -131,15 +131,14 @@ pub fn draft(asked: &Asked, state_dir: &str) -> String {
     out.push_str(&connection(&asked.reach));
     out.push_str(&asked.run_by.spec_block());
     for (place, target) in asked.targets.iter().enumerate() {
-        // On this machine an address is only what makes a member another one than the others.
+        // On the local machine, the address only serves to keep members distinct.
         let address = match asked.reach {
             Reach::Local => format!("127.0.0.{}", place + 1),
             Reach::Ssh { .. } => target.destination.clone(),
         };
         let label = target.label(place);
         out.push_str(&format!("  member {} {{\n    address = {}\n", quoted(&label), quoted(&address)));
-        // Where members are at home on one host, their URLs are what makes them others. Which ports they really have, each
-        // tells itself.
+        // Members that share a host need distinct URLs. Each member reports its real ports when it is observed.
         if asked.targets[..place].iter().any(|other| !address.is_empty() && other.destination == address) {
             let host = if address.contains(':') { format!("[{address}]") } else { address };
             for (name, port) in [("client_url", 2 * place), ("peer_url", 2 * place + 1)] {
@@ -157,7 +156,7 @@ pub fn draft(asked: &Asked, state_dir: &str) -> String {
     out
 }
 
-/// What the connection of one host has of its own.
+/// Returns the `connection` block with the host's own user and port, if it has any.
 pub(super) fn of_target(target: &Target) -> String {
     let mut lines = String::new();
     if let Some(user) = &target.user {
@@ -169,12 +168,12 @@ pub(super) fn of_target(target: &Target) -> String {
     if lines.is_empty() { lines } else { format!("    connection \"ssh\" {{\n{lines}    }}\n") }
 }
 
-/// What to look at next, now that this was seen: the members by their own names, those that nobody named, and the unit that
-/// runs them. `None` where that is what was looked at.
+/// Returns the request for the next observation: members under their real names, members that the user did not name,
+/// and the unit that runs them. Returns `None` if that is what was just observed.
 pub fn follow(asked: &Asked, inventory: &Inventory) -> Result<Option<Asked>, ImportError> {
     somebody_serves(asked, inventory)?;
     let mut next = asked.clone();
-    // What runs there is seen under its own unit, or its own name, only.
+    // A member can only be observed under its own unit or its own name.
     note_runners(&mut next, inventory)?;
     name_by_processes(&mut next, inventory);
     if next != *asked {
@@ -193,14 +192,14 @@ pub fn follow(asked: &Asked, inventory: &Inventory) -> Result<Option<Asked>, Imp
     let own_name = |listed: &ListedMember| {
         listed.name.parse::<MemberName>().map_err(|wrong| {
             let why = if listed.name.is_empty() {
-                "without a name: it has never started".to_owned()
+                "without a name, so it has never started".to_owned()
             } else {
-                format!("as {:?}, which no spec can declare: {wrong}", listed.name)
+                format!("as {:?}, which is not a valid member name in a spec: {wrong}", listed.name)
             };
             ImportError(vec![format!("{} lists member {} {why}", first.name, listed.id)])
         })
     };
-    // etcd lists them by their ids, which say nothing.
+    // etcd lists members in ID order, which is arbitrary.
     let mut members: Vec<&ListedMember> = etcd.members.iter().collect();
     members.sort_by_key(|listed| &listed.name);
     for listed in members {
@@ -210,7 +209,7 @@ pub fn follow(asked: &Asked, inventory: &Inventory) -> Result<Option<Asked>, Imp
         let is_named = next.targets.iter().any(|target| target.name.as_ref() == Some(&name));
         match place.and_then(|place| next.targets.get_mut(place)) {
             Some(target) => target.name = Some(name),
-            // It was named, and does not answer.
+            // The user named this member, but it does not respond.
             None if is_named => {}
             None => match silent_host_of(&next, inventory, listed) {
                 Some(place) => next.targets[place].name = Some(name),
@@ -221,7 +220,7 @@ pub fn follow(asked: &Asked, inventory: &Inventory) -> Result<Option<Asked>, Imp
     Ok((next != *asked).then_some(next))
 }
 
-/// The host of a member that does not answer, where somebody named the host and not the member.
+/// Returns the index of an unresponsive member's host, if the user named the host but not the member.
 fn silent_host_of(asked: &Asked, inventory: &Inventory, listed: &ListedMember) -> Option<usize> {
     let is_at = |target: &Target| listed.peer_urls.iter().any(|url| host_of(url) == Some(&target.destination));
     inventory.members.iter().zip(&asked.targets).position(|(view, target)| {
@@ -229,7 +228,8 @@ fn silent_host_of(asked: &Asked, inventory: &Inventory, listed: &ListedMember) -
     })
 }
 
-/// A member that nobody named: it is where another one of the same address is, else at the host of its peer URL.
+/// Returns the target for a member that the user did not name: the host of another member with the same address, or
+/// otherwise the host of its peer URL.
 fn unnamed(
     asked: &Asked,
     inventory: &Inventory,
@@ -247,7 +247,7 @@ fn unnamed(
         (Reach::Local, ..) if asked.run_by.members_dir().is_some() => Target::unnamed_here(),
         (Reach::Local, ..) => {
             let seen = format!("member {name} at {} is on another host", listed.peer_urls.join(", "));
-            return Err(ImportError(vec![seen, "name the hosts, to look at them by ssh".to_owned()]));
+            return Err(ImportError(vec![seen, "name the hosts to import them over SSH".to_owned()]));
         }
         (Reach::Ssh { .. }, Some(beside), Some(_)) => beside.clone(),
         (Reach::Ssh { .. }, None, Some(address)) => Target {

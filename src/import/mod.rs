@@ -1,8 +1,9 @@
-//! Import: the first spec of a cluster that is there, from what one look saw of it.
+//! Import: generates the first spec of an existing cluster from one observation.
 //!
-//! In come the hosts that were named and an [`Inventory`]; out go a draft to look with, what to look at next (another
-//! unit, members that nobody named), and the text of the spec. Pure functions: the session looks, the command line writes
-//! the file. Nothing is guessed: what differs between members or could not be read is left out, with a comment.
+//! The inputs are the hosts that the user named and an [`Inventory`]. The outputs are a draft spec to observe with,
+//! what to observe next (another unit, or members that the user did not name), and the text of the spec. All functions
+//! are pure: the session observes, and the CLI writes the file. Nothing is guessed: a value that differs between
+//! members or could not be read is omitted, with a comment.
 
 mod access;
 mod draft;
@@ -23,7 +24,7 @@ pub(crate) use access::missing_rights;
 pub use draft::{Target, TargetError, draft, follow};
 pub use text::spec_text;
 
-/// How the hosts are reached, as a `connection` block says it.
+/// How to reach the hosts, as in a `connection` block.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Reach {
     Local,
@@ -43,36 +44,36 @@ pub enum BecomeSudo {
     No,
 }
 
-/// How members are run.
+/// What runs the members.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum RunBy {
-    /// The folder of plain processes that quorate made.
+    /// The directory of plain processes that quorate started.
     Folder(String),
-    /// The unit's name; the default one, until another is found. A host may have its own ([`Target::unit`]).
+    /// The unit's name, which is the default until another is found. A host may have its own ([`Target::unit`]).
     Unit(String),
 }
 
-/// The sensitive variable that the spec takes the user's password from.
+/// The sensitive variable that holds the etcd user's password in the spec.
 pub const PASSWORD: &str = "etcd_password";
 
-/// What was asked for.
+/// The parameters of an import.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Asked {
     pub cluster: ClusterName,
     pub reach: Reach,
     pub run_by: RunBy,
     pub targets: Vec<Target>,
-    /// Where releases are taken from, where it is not upstream's site.
+    /// The URL to download releases from, if not the upstream site.
     pub release_url: Option<String>,
-    /// A user of etcd's own authentication. The password is the value of [`PASSWORD`].
+    /// The user for etcd authentication. The password is the value of [`PASSWORD`].
     pub etcd_user: Option<String>,
-    /// Files on the hosts by which members are asked, by their name in the `client` block.
+    /// TLS files on the hosts for connecting to members, keyed by their attribute name in the `client` block.
     pub certificates: Vec<(&'static str, String)>,
 }
 
-/// Why there is no spec, a sentence each; one may bring its own advice.
+/// The reasons why no spec can be generated, one sentence each. A reason may include a hint.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("no spec can be made of what was seen: {}", together(.0))]
+#[error("cannot generate a spec: {}", together(.0))]
 pub struct ImportError(pub Vec<String>);
 
 fn together(reasons: &[String]) -> String {
@@ -86,7 +87,8 @@ impl Hinted for ImportError {
     }
 }
 
-/// The newest version that a member runs; and who runs what, where that is not all one: an upgrade was begun.
+/// Returns the newest version that a member runs. If versions differ, as during an upgrade, also returns each member's
+/// version.
 fn version(asked: &Asked, inventory: &Inventory) -> Result<(Version, Option<String>), ImportError> {
     let survey = Survey::of(inventory);
     let is_silent = |(_, view): &(usize, &MemberView)| {

@@ -1,5 +1,5 @@
-//! Who runs the members, as the processes on their hosts tell: a systemd unit, or quorate itself, which started them as
-//! plain processes.
+//! Determines from the processes on the hosts what runs the members: a systemd unit, or quorate itself as plain
+//! processes.
 
 use std::collections::BTreeSet;
 
@@ -9,8 +9,8 @@ use crate::observe::inventory::{EtcdProcess, HostFacts, Inventory, MemberView};
 use crate::plan::IN_A_CONTAINER;
 use crate::units::{Advised, MemberName};
 
-/// Units that let people in, or do what they planned: an etcd that somebody started by hand may be counted to one of them.
-/// To stop that unit would be to lock everybody out.
+/// Units that run logins or scheduled jobs. An etcd that was started by hand may belong to one of them, and stopping
+/// that unit could lock all users out.
 const OF_PEOPLE: [&str; 10] =
     ["ssh.", "sshd.", "ssh@", "sshd@", "dropbear.", "cron.", "crond.", "atd.", "user@", "console-getty."];
 
@@ -27,7 +27,8 @@ impl RunBy {
     pub(super) fn spec_block(&self) -> String {
         match self {
             Self::Unit(unit) => format!(
-                "  # Unit and flags are left as they are.\n  runtime \"systemd\" {{\n    unit = {}\n    adopt = true\n  }}\n",
+                "  # The unit and its flags are left unchanged.\n  runtime \"systemd\" {{\n    unit = {}\n    adopt \
+                 = true\n  }}\n",
                 quoted(unit)
             ),
             Self::Folder(dir) => format!("  runtime \"process\" {{\n    dir = {}\n  }}\n", quoted(dir)),
@@ -36,7 +37,7 @@ impl RunBy {
 }
 
 impl Asked {
-    /// The unit that runs the member of a host, as far as it is known.
+    /// Returns the unit that runs the member on a host, as far as it is known.
     pub(super) fn unit_of<'a>(&'a self, target: &'a Target) -> Option<&'a str> {
         match &self.run_by {
             RunBy::Unit(usual) => Some(target.unit.as_ref().unwrap_or(usual)),
@@ -50,7 +51,8 @@ fn own_unit(process: &EtcdProcess) -> Option<&str> {
     (!OF_PEOPLE.iter().any(|other| unit.starts_with(other))).then_some(unit)
 }
 
-/// The etcds of a host that may be meant: where an endpoint was named, the one that serves there, if its arguments tell.
+/// Returns the candidate etcd processes on a host. If the user gave an endpoint, this is the process that serves it,
+/// provided that its arguments show that.
 fn meant<'a>(host: &'a HostFacts, target: Option<&Target>) -> Vec<&'a EtcdProcess> {
     let Some(port) = target.and_then(|target| target.client_port) else { return host.processes.iter().collect() };
     let (told, untold): (Vec<_>, Vec<_>) =
@@ -64,7 +66,8 @@ fn serves(process: &EtcdProcess, port: u16) -> bool {
     urls.split(',').any(|url| url.trim().trim_end_matches('/').ends_with(&format!(":{port}")))
 }
 
-/// Refuses an endpoint at which no etcd of its host listens: another one that runs there is not what was asked for.
+/// Refuses an endpoint that no etcd on its host listens on, because another etcd there is not the one that the user
+/// asked for.
 pub(super) fn somebody_serves(asked: &Asked, inventory: &Inventory) -> Result<(), ImportError> {
     for (place, view) in inventory.members.iter().enumerate() {
         let target = asked.targets.get(place);
@@ -78,7 +81,7 @@ pub(super) fn somebody_serves(asked: &Asked, inventory: &Inventory) -> Result<()
         let each: BTreeSet<&str> = each.collect();
         let each: Vec<&str> = each.into_iter().collect();
         return Err(ImportError(vec![format!(
-            "{}: no etcd there serves clients on port {port}; those that run there listen on {}",
+            "{}: no etcd serves clients on port {port}; the running etcd processes listen on {}",
             view.host_label,
             each.join(", ")
         )]));
@@ -86,15 +89,15 @@ pub(super) fn somebody_serves(asked: &Asked, inventory: &Inventory) -> Result<()
     Ok(())
 }
 
-/// Notes what runs the etcds that are there, where it is not what was looked for: a unit on each host, or one folder of plain
-/// processes for all.
+/// Records what runs the existing etcd processes, if it differs from the request: a unit on each host, or one process
+/// directory for all.
 pub(super) fn note_runners(asked: &mut Asked, inventory: &Inventory) -> Result<(), ImportError> {
     let mut found: Vec<(usize, RunBy)> = Vec::new();
     for (place, (view, target)) in inventory.members.iter().zip(&asked.targets).enumerate() {
         let others = asked.unit_of(target).map(|unit| other_runners(view, target, unit)).unwrap_or_default();
         if others.len() > 1 {
             return Err(ImportError(vec![format!(
-                "{}: several etcds run there; name the one that is meant: {}; or name each host by the URL of its endpoint",
+                "{}: several etcd processes are running; select one with {}, or name each host by its endpoint URL",
                 view.host_label,
                 options(&others)
             )]));
@@ -103,7 +106,7 @@ pub(super) fn note_runners(asked: &mut Asked, inventory: &Inventory) -> Result<(
     }
     let different: BTreeSet<RunBy> = found.iter().map(|(_, other)| other.clone()).collect();
     if different.len() > 1 && different.iter().any(|other| matches!(other, RunBy::Folder(_))) {
-        let seen = format!("several etcds run there; name the one that is meant: {}", options(&different));
+        let seen = format!("several etcd processes are running; select one with {}", options(&different));
         return Err(ImportError(vec![seen]));
     }
     if found.is_empty() {
@@ -119,12 +122,12 @@ pub(super) fn note_runners(asked: &mut Asked, inventory: &Inventory) -> Result<(
     Ok(())
 }
 
-/// What runs the etcds of a host that may be meant, where the unit that was looked at runs none of them.
+/// Returns what runs the candidate processes on a host, if the observed unit runs none of them.
 fn other_runners(view: &MemberView, target: &Target, unit: &str) -> BTreeSet<RunBy> {
     let Some(host) = view.host.known() else { return BTreeSet::new() };
     let meant = meant(host, Some(target));
-    // That the unit is there says little: it may run another one than the endpoint that was named, and of a template there is an
-    // instance of any name, which runs nothing.
+    // It is not enough that the unit exists. It may run a different etcd than the given endpoint, and a template unit
+    // has an idle instance for any name.
     if meant.iter().any(|process| process.is_declared_member) {
         return BTreeSet::new();
     }
@@ -132,13 +135,13 @@ fn other_runners(view: &MemberView, target: &Target, unit: &str) -> BTreeSet<Run
     meant.into_iter().filter_map(runner).filter(|other| *other != looked_for).collect()
 }
 
-/// What runs a process, if that can be taken over.
+/// Returns what runs a process, if quorate can adopt it.
 fn runner(process: &EtcdProcess) -> Option<RunBy> {
     let folder = own_folder(process).map(|dir| RunBy::Folder(dir.to_owned()));
     folder.or_else(|| own_unit(process).map(|unit| RunBy::Unit(unit.to_owned())))
 }
 
-/// The options that name each of several.
+/// Returns the command-line options that select each of the runners.
 fn options(runners: &BTreeSet<RunBy>) -> String {
     let options = runners.iter().map(|runner| match runner {
         RunBy::Folder(dir) => format!("-process={dir}"),
@@ -147,12 +150,12 @@ fn options(runners: &BTreeSet<RunBy>) -> String {
     options.collect::<Vec<_>>().join(" or ")
 }
 
-/// The unit that runs most members is that of all, the first of several; the other members have their own.
+/// Makes the most common unit the default, preferring the first on a tie. The other members keep their own.
 fn share_unit(asked: &mut Asked) {
     let units: Vec<Option<String>> =
         asked.targets.iter().map(|target| asked.unit_of(target).map(str::to_owned)).collect();
     let count = |unit: &Option<String>| units.iter().filter(|other| *other == unit).count();
-    // Of equals, the last one is the greatest.
+    // `max_by_key` returns the last of several equal maxima.
     let usual = units.iter().rev().max_by_key(|unit| count(unit)).cloned().flatten();
     for (target, unit) in asked.targets.iter_mut().zip(units) {
         target.unit = unit.filter(|unit| usual.as_ref() != Some(unit));
@@ -162,19 +165,19 @@ fn share_unit(asked: &mut Asked) {
     }
 }
 
-/// The folder of members and the member's name, as quorate lays plain processes out: `DIR/NAME/etcd`.
+/// Returns the process directory and the member name, if the binary's path has quorate's layout: `DIR/NAME/etcd`.
 fn laid_out(process: &EtcdProcess) -> Option<(&str, MemberName)> {
     let (dir, name) = process.exe.strip_suffix("/etcd")?.rsplit_once('/')?;
     (process.name.as_deref() == Some(name) && !dir.is_empty()).then_some((dir, name.parse().ok()?))
 }
 
-/// The same, where its data is beside it as well: nobody else's is by chance.
+/// Returns the process directory only if the data directory also has quorate's layout, which rules out a chance match.
 fn own_folder(process: &EtcdProcess) -> Option<&str> {
     let (dir, name) = laid_out(process)?;
     (process.data_dir.as_deref()? == format!("{dir}/{name}/data")).then_some(dir)
 }
 
-/// Members of a folder are looked for by name: those that nobody named are called as the process on their host is.
+/// Names each unnamed target after the process on its host, because members in a process directory are found by name.
 pub(super) fn name_by_processes(asked: &mut Asked, inventory: &Inventory) {
     let RunBy::Folder(dir) = &asked.run_by else { return };
     for place in 0..asked.targets.len() {
@@ -182,19 +185,19 @@ pub(super) fn name_by_processes(asked: &mut Asked, inventory: &Inventory) {
         let Some(host) = host.filter(|_| asked.targets[place].name.is_none()) else { continue };
         let meant = meant(host, asked.targets.get(place)).into_iter();
         let names = meant.filter_map(laid_out).filter(|(at, _)| at == dir).map(|(_, name)| name);
-        // Several hosts may be one machine.
+        // Several hosts may be the same machine.
         let is_taken = |name: &MemberName| asked.targets.iter().any(|target| target.name.as_ref() == Some(name));
         let name = names.filter(|name| !is_taken(name)).min();
         asked.targets[place].name = name;
     }
 }
 
-/// Why a host shows no member, for a person.
+/// Explains why no member was found on a host.
 pub(super) fn nobody(view: &MemberView, target: Option<&Target>, asked: &Asked) -> String {
     if let Some(denial) = access::denial(view, asked) {
         return denial;
     }
-    let why = view.host.why().or(view.etcd.why()).unwrap_or("nothing was seen");
+    let why = view.host.why().or(view.etcd.why()).unwrap_or("nothing was observed");
     let host = &view.host_label;
     let is_down = |facts: &&HostFacts| {
         facts.member.is_some() && !facts.processes.iter().any(|process| process.is_declared_member)
@@ -205,8 +208,8 @@ pub(super) fn nobody(view: &MemberView, target: Option<&Target>, asked: &Asked) 
         let unit = target.and_then(|target| asked.unit_of(target)).unwrap_or(usual);
         let ended = facts.ended.as_ref().map(|ended| format!(": {ended}")).unwrap_or_default();
         return Advised::new(
-            format!("{host}: {unit} does not run{ended}"),
-            format!("`systemctl start {unit}` there, then import again"),
+            format!("{host}: {unit} is not running{ended}"),
+            format!("run `systemctl start {unit}` there, then import again"),
         )
         .pack();
     }
@@ -217,16 +220,16 @@ pub(super) fn nobody(view: &MemberView, target: Option<&Target>, asked: &Asked) 
                 Advised::new(message, IN_A_CONTAINER).pack()
             }
             Some(process) => format!(
-                "{host}: process {} runs {}, under no systemd unit of its own, and quorate has not started it: let a unit run it, then \
-                 import it",
+                "{host}: process {} runs {}, but has no dedicated systemd unit and was not started by quorate: run \
+                 it under a unit, then import again",
                 process.pid, process.exe
             ),
             None => {
                 let unit = target.and_then(|target| asked.unit_of(target)).unwrap_or(usual);
-                format!("{host}: {unit} runs no etcd there, and nothing else does")
+                format!("{host}: no etcd is running, under {unit} or otherwise")
             }
         },
-        (Some(_), RunBy::Folder(dir)) => format!("{host}: no member that quorate started runs below {dir}"),
+        (Some(_), RunBy::Folder(dir)) => format!("{host}: no member started by quorate is running under {dir}"),
         (None, _) => {
             let seen = if why.starts_with(host.as_str()) { why.to_owned() } else { format!("{host}: {why}") };
             Advised { seen, advice: view.failure.hints.clone() }.pack()

@@ -1,6 +1,6 @@
 //! Chooses the options that an imported spec declares.
 //!
-//! An option that is left out is not lost: drift compares it with the baseline that import stores.
+//! An omitted option is not lost: drift detection compares it with the baseline that import stores.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,15 +13,15 @@ use crate::units::Version;
 /// Options that describe one member and not the cluster.
 const OF_THE_MEMBER: [&str; 2] = ["wal-dir", "strict-reconfig-check"];
 
-/// The members' options, sorted by whether the spec can declare them.
+/// The members' options, grouped by whether the spec can declare them.
 #[derive(Debug, Default)]
 pub(super) struct ImportedSettings {
     pub declared: BTreeMap<String, String>,
-    /// Not the same on all members.
+    /// Options that differ between members.
     pub differing: BTreeSet<String>,
-    /// Removed, renamed or rejected by a later etcd. Declaring them would contradict the upgrade.
+    /// Options that a later etcd removes, renames or rejects. Declaring them would conflict with the upgrade.
     pub short_lived: BTreeSet<String>,
-    /// The account could not read them on every member.
+    /// Options that the account could not read on every member.
     pub unread: BTreeSet<String>,
 }
 

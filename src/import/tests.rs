@@ -1,4 +1,4 @@
-//! From a look to what is looked at next, and to the text of a spec that holds.
+//! Tests the steps from an observation to the next request, and to a valid spec.
 
 use insta::assert_snapshot;
 use proptest::prelude::*;
@@ -36,7 +36,7 @@ fn named() -> Asked {
     asked(&["m1=10.0.0.11", "m2=10.0.0.12", "m3=10.0.0.13"])
 }
 
-/// The cluster that a text declares.
+/// Returns the cluster that a spec declares.
 #[track_caller]
 fn declared(text: &str) -> Cluster {
     let dir = tempfile::tempdir().unwrap();
@@ -83,7 +83,7 @@ fn an_endpoint_tells_its_host() {
         assert!(wrong.parse::<Target>().is_err(), "{wrong}");
     }
     let port = "[fd00::1]:2379".parse::<Target>().unwrap_err().to_string();
-    assert!(port.contains("one of etcd's") && port.ends_with("http://[fd00::1]:2379"), "{port}");
+    assert!(port.contains("is an etcd port") && port.ends_with("http://[fd00::1]:2379"), "{port}");
 }
 
 #[test]
@@ -115,7 +115,7 @@ fn the_first_look_tells_names_and_members_that_nobody_named() {
         .collect();
     let wanted = [("m1", "10.0.0.11"), ("m2", "10.0.0.12"), ("m3", "10.0.0.13")];
     assert_eq!(named, wanted.map(|(name, host)| (name.to_owned(), host)));
-    // They are reached as the first was.
+    // They are reached in the same way as the first.
     assert!(next.targets.iter().all(|target| target.user.as_deref() == Some("ops")));
     assert_eq!(follow(&next, &healthy("3.5.33").inventory), Ok(None));
 }
@@ -134,7 +134,7 @@ fn the_unit_that_runs_an_etcd_is_found() {
         host.processes.push(other);
     });
     let error = follow(&named(), &several.inventory).unwrap_err();
-    assert!(error.to_string().contains("10.0.0.12: several etcds run there"), "{error}");
+    assert!(error.to_string().contains("10.0.0.12: several etcd processes are running"), "{error}");
     assert!(error.to_string().contains("-unit=etcd-main.service or -unit=other.service"), "{error}");
 }
 
@@ -150,7 +150,8 @@ fn a_member_in_a_container_is_not_taken_over() {
     assert!(error.contains("\n  do: quorate upgrades members that systemd runs"), "{error}");
 }
 
-/// Each member under a unit of its own, of which none was looked at. Of a template there is an instance of any name.
+/// Each member runs under its own unit, and none of these units was observed. A template unit has an instance for any
+/// name.
 fn under(units: [&str; 3]) -> Situation {
     let mut situation = healthy("3.5.33");
     for (member, unit) in ["m1", "m2", "m3"].into_iter().zip(units) {
@@ -163,7 +164,7 @@ fn under(units: [&str; 3]) -> Situation {
     situation
 }
 
-/// The same, once the right units are looked at.
+/// Like [`under`], once the right units are observed.
 fn seen_under(units: [&str; 3]) -> Situation {
     let mut situation = healthy("3.5.33");
     for (member, unit) in ["m1", "m2", "m3"].into_iter().zip(units) {
@@ -207,7 +208,8 @@ fn hosts_of_different_clusters_are_told_apart() {
     assert!(error.contains("10.0.0.11 and deploy@10.0.0.13 run members of different clusters"), "{error}");
 }
 
-/// Its host was named by its address alone: it is the one that the others list there, and not one more.
+/// The host was named only by its address. It is the member that the others list at that address, not an additional
+/// one.
 #[test]
 fn a_host_without_a_name_that_does_not_answer_is_no_second_member() {
     let silent = healthy("3.5.33").unreachable("m3");
@@ -218,7 +220,7 @@ fn a_host_without_a_name_that_does_not_answer_is_no_second_member() {
     assert!(error.contains("m3: ") && error.contains("no route to host"), "{error}");
 }
 
-/// As on hosts of Kubernetes: one etcd for events, beside the one for the rest.
+/// As on Kubernetes hosts, where a separate etcd for events runs next to the main one.
 #[test]
 fn of_several_etcds_on_a_host_the_one_of_the_endpoint_is_meant() {
     let two = healthy("3.5.33").every_host(|host| {
@@ -234,7 +236,7 @@ fn of_several_etcds_on_a_host_the_one_of_the_endpoint_is_meant() {
         let next = follow(&asked(&targets.each_ref().map(String::as_str)), &two.inventory).unwrap().unwrap();
         next.run_by
     };
-    // The unit that was looked at first serves elsewhere.
+    // The unit that was observed first serves a different port.
     let (main, events) = (RunBy::Unit("etcd.service".to_owned()), RunBy::Unit("etcd-events.service".to_owned()));
     assert_eq!([run_by(&two, ":2381"), run_by(&two, ":12379")], [events.clone(), events.clone()]);
     assert_eq!([run_by(&two, ":2379"), run_by(&two, "")], [main.clone(), main]);
@@ -248,13 +250,13 @@ fn of_several_etcds_on_a_host_the_one_of_the_endpoint_is_meant() {
     assert!(error.to_string().contains("-unit=etcd-events.service or -unit=etcd-main.service"), "{error}");
 }
 
-/// The plan of it finishes what was begun.
+/// A plan for the imported spec finishes the upgrade.
 #[test]
 fn members_of_two_versions_are_in_the_middle_of_an_upgrade() {
     let mixed = healthy("3.1.20").runs("m1", "3.2.32");
     let text = spec_text(&named(), &mixed.inventory, &KNOWLEDGE).unwrap();
-    assert!(text.contains("An upgrade was begun: m1 runs 3.2.32, m2 runs 3.1.20, m3 runs 3.1.20."), "{text}");
-    assert!(text.contains("version = \"3.2.32\" # the newest that a member runs"), "{text}");
+    assert!(text.contains("An upgrade is in progress: m1 runs 3.2.32, m2 runs 3.1.20, m3 runs 3.1.20."), "{text}");
+    assert!(text.contains("version = \"3.2.32\" # the newest version that a member runs"), "{text}");
 }
 
 #[test]
@@ -283,7 +285,7 @@ fn a_spec_of_a_cluster_with_plain_flags() {
     assert_snapshot!(text);
     let cluster = declared(&text);
     assert_eq!(cluster.settings.len(), 1);
-    // A plan of it, over what was seen, has nothing to do.
+    // A plan for the imported spec, on the same observation, is empty.
     let again = Situation { cluster, ..situation };
     assert!(again.plan().unwrap().is_empty());
 }
@@ -319,7 +321,7 @@ fn a_load_balancer_is_no_address_of_a_member() {
     assert!(declared(&text).members.iter().all(|member| member.client_url.is_none()), "{text}");
 }
 
-/// A name from a host is text in the spec, and nothing else.
+/// Text from a host is never interpreted as HCL in the spec.
 #[test]
 fn hostile_values_stay_values() {
     let hostile = "x\" }\n${file(\"/etc/passwd\")} %{ if true }\\";
@@ -335,7 +337,7 @@ fn hostile_values_stay_values() {
     assert_eq!(cluster.members[0].data_dir.as_deref(), Some("/var/lib/${etcd}\""));
 }
 
-/// Every 3.4 that was set up by a list of all options has `debug`, which 3.5 does not know.
+/// Every 3.4 that was configured from a list of all options sets `debug`, which 3.5 does not know.
 #[test]
 fn a_default_that_a_later_version_does_not_know_is_not_declared() {
     let mut situation = healthy("3.4.23");
@@ -358,7 +360,7 @@ proptest! {
     }
 }
 
-/// Members that quorate started as plain processes below `/srv/e`, by ssh: to systemd they may be sshd's.
+/// Members that quorate started over SSH as plain processes under `/srv/e`. systemd may assign them to sshd's unit.
 fn plain() -> Situation {
     healthy("3.5.33").every_host(|host| {
         host.member = None;
@@ -393,7 +395,7 @@ fn a_process_that_somebody_started_by_hand_is_told_of_and_never_taken_for_sshds(
             host.processes[0].unit = unit.map(str::to_owned);
         });
         let error = follow(&named(), &by_hand.inventory).unwrap_err().advised().pack();
-        assert!(error.contains("process 700 runs /usr/bin/etcd, under no systemd unit of its own"), "{error}");
+        assert!(error.contains("process 700 runs /usr/bin/etcd, but has no dedicated systemd unit"), "{error}");
     }
 }
 

@@ -7,52 +7,53 @@ use serde::{Deserialize, Serialize};
 use crate::spec::model::Probe;
 use crate::units::MemberName;
 
-/// How clients were served, during one step or all of a run.
+/// The availability that clients observed during one step or a whole run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Answers {
-    /// What was asked.
+    /// The kind of request that was sent.
     pub probe: Probe,
-    /// Through all members together; its stall is the longest time in which no member answered.
+    /// Results across all members. The stall is the longest period in which no member responded.
     pub cluster: Measured,
-    /// Through each; its stall is the longest time in which this member did not answer.
+    /// Results for each member. The stall is the longest period in which that member did not respond.
     pub members: BTreeMap<MemberName, Measured>,
-    /// Of the whole run.
+    /// The timeline of responses. Only present for a whole run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub strip: Option<Strip>,
 }
 
-/// Figures of many tries.
+/// Statistics for a series of probe requests.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Measured {
     pub tries: u64,
-    /// How many of them were not answered; all causes together.
+    /// The number of failed requests, from all causes.
     pub errors: u64,
     pub causes: Causes,
-    /// Half of the answers took no longer than this.
+    /// The median response time.
     pub p50_ms: Option<u64>,
     pub p99_ms: Option<u64>,
     /// The longest stall.
     pub stall_ms: u64,
-    /// When it began, since the run did; null where there was no stall.
+    /// The start of the longest stall, relative to the start of the run. Null if there was no stall.
     pub stalled_at_ms: Option<u64>,
 }
 
-/// Why tries were not answered.
+/// Failed requests, by cause.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Causes {
-    /// Nothing listens, or the connection broke.
+    /// The connection was refused or broke.
     pub unreachable: u64,
-    /// No answer in time.
+    /// The request timed out.
     pub late: u64,
-    /// etcd answered with an error.
+    /// etcd returned an error.
     pub refused: u64,
 }
 
-/// Answers over time, by member: one letter for each span of `cell_ms`, from the begin of the run on. The worst of the span
-/// counts: `.` answered, `o` after 100 ms or more, `O` after 500 ms or more, `x` not answered, `-` not asked.
+/// A timeline of responses for each member, with one character per `cell_ms` since the start of the run. Each cell
+/// shows its worst result: `.` responded, `o` took 100 ms or more, `O` took 500 ms or more, `x` did not respond, `-`
+/// not probed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Strip {

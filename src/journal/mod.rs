@@ -1,6 +1,6 @@
-//! What a run writes down: one JSON object a line, written and fsynced before the effect it announces.
+//! The journal of a run: one JSON object per line, written and fsynced before the effect that it announces.
 //!
-//! The same entries drive the engine, and are the events that the view shows.
+//! The same entries drive the engine and the progress views.
 
 pub(crate) mod availability;
 
@@ -13,7 +13,7 @@ use crate::legacy;
 use crate::plan::model::{Operation, StepId};
 use crate::units::{Advised, Bytes, Hinted, MemberId, MemberName, Minor, RaftIndex, Revision, Sha256, Version};
 
-/// Format of a journal line.
+/// The format version of a journal line.
 pub const JOURNAL_FORMAT: u32 = 1;
 
 /// One line of the journal.
@@ -21,15 +21,15 @@ pub const JOURNAL_FORMAT: u32 = 1;
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Line {
     pub format: u32,
-    /// From 1, without gaps.
+    /// The sequence number, from 1 and without gaps.
     pub seq: u64,
-    /// RFC 3339, UTC; for people. Nothing is decided by it.
+    /// The time in RFC 3339, UTC. Informational only: no decision depends on it.
     pub at: String,
     #[serde(flatten)]
     pub entry: Entry,
 }
 
-/// What happened, or is about to.
+/// An event that has happened or is about to happen.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "entry", rename_all = "kebab-case")]
@@ -42,8 +42,8 @@ pub enum Entry {
         controller: String,
         pid: u32,
     },
-    /// The gates before a step hold. `leader` is who led at that moment, `at_target` which other members ran the minor
-    /// already that the step's member is to have.
+    /// The gates before a step passed. `leader` is the leader at that moment. `at_target` lists the other members that
+    /// already ran the step's target minor version.
     ReadyFor {
         step: StepId,
         leader: Option<MemberName>,
@@ -51,7 +51,7 @@ pub enum Entry {
         at_target: Vec<MemberName>,
         waited_ms: u64,
     },
-    /// About to do this.
+    /// An effect is about to be performed.
     Intent {
         step: StepId,
         effect: Effect,
@@ -62,58 +62,59 @@ pub enum Entry {
         result: EffectResult,
         took_ms: u64,
     },
-    /// The gates after a step hold: it is done.
+    /// The gates after a step passed, so the step is complete.
     StepDone {
         step: StepId,
         leader: Option<MemberName>,
         waited_ms: u64,
     },
-    /// The member was put back on its old binary, and serves.
+    /// The member was rolled back to its old binary and is serving.
     StepUndone {
         step: StepId,
         leader: Option<MemberName>,
         waited_ms: u64,
     },
-    /// Gates did not hold within their bound.
+    /// The gates did not pass before their timeout.
     GateFailed {
         step: StepId,
         stage: GateStage,
         reasons: Vec<String>,
-        /// The members that keep the gates from holding.
+        /// The members that keep the gates from passing.
         culprits: Vec<MemberName>,
-        /// Those of them that do not serve as they should; the others only list other members than was planned for.
+        /// The culprits that are unhealthy. The others only report a membership that differs from the plan.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         unwell: Vec<MemberName>,
-        /// Those of them whose process is known to be gone.
+        /// The culprits whose process is known to have exited.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         dead: Vec<MemberName>,
-        /// The newest cluster version that a member told: whether there is still a way back by the old binary.
+        /// The highest cluster version that a member reported. It determines whether the old binary can still be
+        /// restored.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         cluster_version: Option<Minor>,
         waited_ms: u64,
     },
-    /// A stop was asked for (Ctrl-C, SIGTERM).
+    /// A signal (Ctrl-C, SIGTERM) requested a stop.
     StopRequested {
         signal: String,
     },
-    /// A lock on a host is gone: somebody else could be at work there. What is in hand is brought to a safe end.
+    /// A host lock was lost, so another run could be working on that host. The current step is brought to a safe stop.
     LockLost {
         reason: String,
     },
-    /// What clients met: at the end of a step, during it; at the end of the run, without a step, during all of it.
+    /// The availability that clients observed during a step, or during the whole run if `step` is null.
     Availability {
         step: Option<StepId>,
         answers: Answers,
     },
-    /// No member answered for longer than the spec bears (`slo`). What is in hand is brought to a safe end.
+    /// No member responded for longer than the spec's `slo` allows. The current step is brought to a safe stop.
     StallTooLong {
-        /// The step in hand when that was seen.
+        /// The step that was running when the stall was detected.
         step: Option<StepId>,
-        /// How long it was when this was written.
+        /// The length of the stall when this entry was written.
         stalled_ms: u64,
         bound_ms: u64,
     },
-    /// Members that answered when the last step was done, and do not when the run ends, each with what was seen.
+    /// Members that responded after the last step but not at the end of the run, each with the observed problem.
     FellSilent {
         members: BTreeMap<MemberName, String>,
     },
@@ -123,8 +124,8 @@ pub enum Entry {
 }
 
 impl Entry {
-    /// Whether it has to be on the disk, with all before it, before anything goes on. What a run sees on its way is there by the
-    /// time the next effect is announced: it changes nothing until then.
+    /// Returns whether this entry and all earlier ones must be fsynced before the run continues. Other entries are
+    /// synced with the next intent, and the run changes nothing until then.
     pub fn is_kept_at_once(&self) -> bool {
         match self {
             Self::ReadyFor { .. } | Self::Outcome { .. } | Self::StepDone { .. } | Self::Availability { .. } => false,
@@ -147,11 +148,11 @@ impl Entry {
 pub enum GateStage {
     Before,
     After,
-    /// While a member is put back on its old binary.
+    /// While a member is being rolled back to its old binary.
     Undo,
 }
 
-/// One thing that the driver does.
+/// A single action that the driver performs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "effect", rename_all = "kebab-case")]
@@ -165,9 +166,9 @@ pub enum Effect {
     FirstWrite,
     DeleteV2Keys,
     TakeRaftSnapshots,
-    /// `downgrade validate` and `enable`.
+    /// Runs `downgrade validate` and `downgrade enable`.
     EnableDowngrade,
-    /// `downgrade cancel`.
+    /// Runs `downgrade cancel`.
     CancelDowngrade,
     Operate {
         member: MemberName,
@@ -177,26 +178,26 @@ pub enum Effect {
         member: MemberName,
     },
     StartTogether,
-    /// Lay copies of the rollback points ready, on all hosts.
+    /// Stages copies of the rollback points on all hosts.
     ReadyData,
-    /// Make a whole cluster of a v2 backup, on the controller.
+    /// Assembles a whole cluster from a v2 backup, on the controller.
     AssembleData,
-    /// Restore the backup beside each data directory, on all hosts.
+    /// Restores the backup next to each data directory, on all hosts.
     LayRestored,
     CompareRestored,
     StopAll,
-    /// Write the note beside every data directory.
+    /// Writes the marker file next to each data directory.
     MarkReplacement,
-    /// Move a stopped member's data aside, and what lies ready in its place.
+    /// Moves a stopped member's data aside, and the staged data into its place.
     ReplaceData {
         member: MemberName,
     },
-    /// The binary that belongs to the data.
+    /// Installs the binary that matches the data.
     ReplaceBinary {
         member: MemberName,
     },
     EndReplacement,
-    /// Stop whatever the failed start left, put the old binary back, start it.
+    /// Stops any process left by the failed start, restores the old binary, and starts it.
     PutBack {
         member: MemberName,
     },
@@ -209,17 +210,18 @@ pub enum EffectResult {
     Done {
         detail: Detail,
     },
-    /// There was nothing to do: it was so already, or does not apply.
+    /// There was nothing to do: the effect was already in place, or does not apply.
     Skipped {
         why: String,
     },
-    /// All that the step does to its member is so already: nothing more of it is done, and its gates say the rest.
+    /// The member is already in the step's target state. The remaining effects are skipped, and the gates verify the
+    /// result.
     AlreadyDone {
         why: String,
     },
-    /// The run is to end, and this can be left off anywhere: the next one begins it anew.
+    /// The run is stopping, and this effect can be abandoned at any point. The next run starts it again.
     LeftOff,
-    /// What is there is not what was planned for: it was not begun, and nothing was changed by it.
+    /// The live state does not match the plan, so the effect was not started and changed nothing.
     Refused {
         reason: String,
         todo: Vec<String>,
@@ -227,7 +229,7 @@ pub enum EffectResult {
     Failed {
         reason: String,
         log: Vec<String>,
-        /// What to do about it, where that is known.
+        /// Hints for fixing the failure, if any are known.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         todo: Vec<String>,
         /// Set if later runs need to know how it failed.
@@ -244,7 +246,7 @@ pub enum FailureCause {
     AllMembersExited,
 }
 
-/// The first signal that asked a run to stop.
+/// Returns the first signal that asked the run to stop.
 #[must_use]
 pub fn asked_to_stop_by(lines: &[Line]) -> Option<&str> {
     lines.iter().find_map(|line| match &line.entry {
@@ -254,7 +256,7 @@ pub fn asked_to_stop_by(lines: &[Line]) -> Option<&str> {
 }
 
 impl Effect {
-    /// Whether it may be dropped in its middle, at once: nothing of it has to be brought to an end, and it may take minutes.
+    /// Returns whether the effect can be abandoned midway. Such an effect needs no cleanup, and may take minutes.
     #[must_use]
     pub fn may_be_left_off(&self) -> bool {
         matches!(self, Self::TakeRaftSnapshots)
@@ -262,7 +264,7 @@ impl Effect {
 }
 
 impl EffectResult {
-    /// By an error's text: what was seen, and what to do.
+    /// Builds a failure from an error's text, split into its message and hints.
     pub fn failed(error: &str, log: Vec<String>) -> Self {
         let Advised { seen, advice } = Advised::of(error);
         Self::Failed { reason: seen, log, todo: advice, cause: None }
@@ -280,7 +282,7 @@ impl EffectResult {
     }
 }
 
-/// What is worth remembering of an effect.
+/// The details recorded for a completed effect.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "kind", rename_all = "kebab-case")]
@@ -305,37 +307,37 @@ pub enum Detail {
         hash: u32,
         members: u32,
     },
-    /// All keys were read from every member, where the version has no `HashKV`.
+    /// All keys were read from every member and compared, because the version has no `HashKV`.
     KeysEqual {
         members: u32,
         v3: Option<KeysCompared>,
         v2: Option<KeysCompared>,
     },
-    /// The revision after it, which every member has.
+    /// The revision after the first write, which every member has reached.
     FirstWrite {
         revision: Revision,
     },
-    /// So many keys of the v2 API were deleted, and none is left.
+    /// The number of v2 API keys that were deleted. None remain.
     V2KeysDeleted {
         keys: u64,
     },
-    /// How far the newest raft snapshot of each member reaches now.
+    /// The index of each member's latest raft snapshot.
     RaftSnapshots {
         no_ops: u64,
         reached: Vec<(MemberName, RaftIndex)>,
     },
-    /// etcd goes down to this minor, by what its members say.
+    /// The members report that a downgrade to this minor version is enabled.
     DowngradeEnabled {
         to: Minor,
     },
-    /// It was to go down to this minor, and is not any more, by what its members say.
+    /// The members report that the downgrade to this minor version is canceled.
     DowngradeCancelled {
         to: Minor,
     },
     HandedOver {
         to: MemberName,
     },
-    /// Where each old binary is kept.
+    /// The path of each member's old binary.
     Prepared {
         kept: Vec<(MemberName, String)>,
     },
@@ -351,24 +353,24 @@ pub enum Detail {
         path: String,
         version: Version,
     },
-    /// Files that set options of the member.
+    /// The rewritten files that set the member's options.
     Rewritten {
         paths: Vec<String>,
     },
     Started {
         pid: u32,
     },
-    /// Copies that lie ready, by member.
+    /// The copies of the data that were staged for the members.
     DataReady {
         size: Bytes,
         already: u32,
     },
-    /// A cluster was made of a v2 backup: how much goes to each host, packed.
+    /// A cluster was assembled from a v2 backup. `size` is the packed size sent to each host.
     Assembled {
         members: u32,
         size: Bytes,
     },
-    /// What each member holds is what the backup holds.
+    /// Each member's data matches the backup.
     AsInBackup {
         members: u32,
         revision: Option<Revision>,
@@ -378,26 +380,27 @@ pub enum Detail {
     AllStopped {
         took_ms: u64,
     },
-    /// Where a member's data was moved to.
+    /// The path to which a member's data was moved.
     Replaced {
         aside: String,
     },
-    /// It is in nobody's list of members any more.
+    /// The member is no longer in any member list.
     LeftCluster {
         id: MemberId,
     },
-    /// It is in every list, under a new id.
+    /// The member is in every member list, under a new ID.
     JoinedCluster {
         id: MemberId,
     },
-    /// It left, and has joined again, empty, with its old binary: the id that it had, and where its data was moved to.
+    /// The member left and rejoined with no data and its old binary. Records its former ID and where its data was
+    /// moved.
     Readded {
         was: MemberId,
         aside: String,
     },
 }
 
-/// How much of one kind of keys was compared, and what came out.
+/// The number of keys compared in one keyspace, and their digest.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct KeysCompared {
@@ -410,11 +413,11 @@ pub struct KeysCompared {
 #[serde(tag = "ending", rename_all = "kebab-case")]
 pub enum Ending {
     Succeeded,
-    /// Stopped where the spec said `hold_before`.
+    /// The run paused at the spec's `hold_before`.
     Held {
         before: StepId,
     },
-    /// Stopped at a person's wish, at a safe place.
+    /// A signal stopped the run at a safe point.
     Interrupted {
         signal: String,
     },

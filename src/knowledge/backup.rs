@@ -1,4 +1,4 @@
-//! By which means the data of a version is saved, and what the means needs.
+//! How each version's data is backed up, and what each method requires.
 
 use serde::{Deserialize, Serialize};
 
@@ -7,7 +7,7 @@ use super::error::Problem;
 use super::fact::Fact;
 use super::versions::Versions;
 
-/// A way to save what a cluster holds.
+/// A method of backing up a cluster's data.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct BackupRule {
     #[serde(flatten)]
@@ -15,9 +15,9 @@ pub struct BackupRule {
     pub versions: Versions,
     pub saves: KeySpace,
     pub means: BackupMeans,
-    /// Versions on which the backup misses acknowledged writes without a barrier before it.
+    /// The versions on which the backup misses acknowledged writes unless a barrier precedes it.
     pub barrier_needed: Option<Versions>,
-    /// What the barrier is: so many quorum reads through the member that is backed up.
+    /// The number of quorum reads, through the member being backed up, that form the barrier.
     pub barrier_reads: u32,
 }
 
@@ -31,11 +31,11 @@ pub enum KeySpace {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum BackupMeans {
-    /// The Snapshot call of the v3 API; what it sends carries its own digest.
+    /// The Snapshot RPC of the v3 API. The snapshot includes its own digest.
     Snapshot,
-    /// `etcdctl backup` of the data directory of a running member.
+    /// `etcdctl backup` of a running member's data directory.
     EtcdctlBackup,
-    /// `etcdutl backup`, which took its place in 3.5.
+    /// `etcdutl backup`, which replaced `etcdctl backup` in 3.5.
     EtcdutlBackup,
 }
 
@@ -56,7 +56,7 @@ impl BackupRule {
         let fact = reader.fact()?;
         let Body { versions, saves, means, barrier_needed, barrier_reads } = reader.rest()?;
         if barrier_needed.is_some() != (barrier_reads > 0) {
-            return Err(reader.problem("`barrier_needed` and `barrier_reads` go together"));
+            return Err(reader.problem("`barrier_needed` and `barrier_reads` must be set together"));
         }
         reader.done()?;
         Ok(Self { fact, versions, saves, means, barrier_needed, barrier_reads })

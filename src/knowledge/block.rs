@@ -1,4 +1,4 @@
-//! Reads one block of knowledge data: its words for people, its typed parts, and nothing that it should not hold.
+//! Reads one block of knowledge data: its descriptive text and its typed attributes. Anything else is an error.
 
 use hcl::eval::{Context, Evaluate};
 use hcl::{Block, Body, Value};
@@ -7,17 +7,17 @@ use serde::de::DeserializeOwned;
 use super::error::Problem;
 use super::fact::{Fact, Source};
 
-/// A file of the data, parsed. Attributes at the top are defaults for its blocks: only `sources` may stand there.
+/// A parsed data file. Top-level attributes are defaults for its blocks, and only `sources` is allowed there.
 pub(super) struct File {
     pub path: String,
     pub sources: Vec<Source>,
     pub blocks: Vec<Block>,
 }
 
-/// A block on its way to being typed: what is asked for is taken out, what is left over is an error.
+/// Converts a block into typed values. Each attribute is removed as it is read, and any that remain are an error.
 pub(super) struct Reader {
     pub file: String,
-    /// From the outside in.
+    /// The path of the block, outermost first.
     pub path: String,
     pub labels: Vec<String>,
     pub children: Vec<Block>,
@@ -25,7 +25,7 @@ pub(super) struct Reader {
     inherited: Vec<Source>,
 }
 
-/// Longest text for a person in one attribute, in bytes.
+/// The maximum length of a descriptive text, in bytes.
 const LONGEST_TEXT: usize = 4000;
 
 impl File {
@@ -38,7 +38,9 @@ impl File {
             None => Vec::new(),
         };
         if let Some((key, _)) = attributes.first() {
-            return Err(problem(format!("`{key}` cannot stand at the top of a file: only `sources` and blocks can")));
+            return Err(problem(format!(
+                "`{key}` is not allowed at the top level of a file: only `sources` and blocks are"
+            )));
         }
         Ok(Self { path: path.to_owned(), sources, blocks: body.into_blocks().collect() })
     }
@@ -50,7 +52,7 @@ fn evaluate(body: &Body) -> Result<hcl::Map<String, Value>, String> {
         let key = attribute.key().to_owned();
         let value = attribute.expr().evaluate(&Context::new()).map_err(|error| format!("`{key}`: {error}"))?;
         if attributes.insert(key.clone(), value).is_some() {
-            return Err(format!("`{key}` is there twice"));
+            return Err(format!("`{key}` is set twice"));
         }
     }
     Ok(attributes)
@@ -61,7 +63,7 @@ impl Reader {
         Self::new(&file.path, "", &file.sources, block)
     }
 
-    /// A block inside this one; it inherits this one's sources unless it names its own.
+    /// Returns a reader for a nested block, which inherits this block's sources unless it has its own.
     pub fn child(&self, block: &Block) -> Result<Self, Problem> {
         Self::new(&self.file, &self.path, &self.inherited, block)
     }
@@ -104,7 +106,7 @@ impl Reader {
         self.optional(key)?.ok_or_else(|| self.problem(format!("`{key}` is missing")))
     }
 
-    /// A text for a person, with line breaks made into spaces.
+    /// Reads a descriptive text, replacing line breaks with spaces.
     fn text(&mut self, key: &str) -> Result<Option<String>, Problem> {
         let Some(text) = self.optional::<String>(key)? else { return Ok(None) };
         if text.len() > LONGEST_TEXT {
@@ -114,47 +116,48 @@ impl Reader {
         if text.is_empty() { Err(self.problem(format!("`{key}` is empty"))) } else { Ok(Some(text)) }
     }
 
-    /// The words of a block whose only label is the name of the fact.
+    /// Reads the descriptive texts of a block whose only label is the name of the fact.
     pub fn fact(&mut self) -> Result<Fact, Problem> {
         let name = self.label()?;
         self.fact_named(name)
     }
 
     pub fn fact_named(&mut self, name: String) -> Result<Fact, Problem> {
-        let what = self.text("what")?.ok_or_else(|| self.problem("`what` is missing: every fact says what it is"))?;
+        let what =
+            self.text("what")?.ok_or_else(|| self.problem("`what` is missing: every fact needs a description"))?;
         Ok(Fact { name, what, why: self.text("why")?, fix: self.text("fix")?, sources: self.sources()? })
     }
 
-    /// Where this block's facts are from.
+    /// Returns the sources of this block's facts.
     pub fn sources(&self) -> Result<Vec<Source>, Problem> {
         if self.inherited.is_empty() {
-            return Err(self.problem("`sources` is missing: every fact says where it is from"));
+            return Err(self.problem("`sources` is missing: every fact needs a source"));
         }
         Ok(self.inherited.clone())
     }
 
-    /// The one label of the block.
+    /// Returns the block's only label.
     pub fn label(&self) -> Result<String, Problem> {
         match self.labels.as_slice() {
             [label] if is_plain_name(label) => Ok(label.clone()),
-            [label] => Err(self.problem(format!("\"{label}\" is not a name: use letters, digits, '-' and '.'"))),
-            _ => Err(self.problem("one label is expected")),
+            [label] => Err(self.problem(format!("\"{label}\" is not a valid name: use letters, digits, '-' and '.'"))),
+            _ => Err(self.problem("expected exactly one label")),
         }
     }
 
-    /// Everything that is left, as one typed value; unknown attributes are refused by its type.
+    /// Deserializes all remaining attributes as one value, whose type rejects unknown attributes.
     pub fn rest<T: DeserializeOwned>(&mut self) -> Result<T, Problem> {
         let attributes = std::mem::take(&mut self.attributes);
         hcl::value::from_value(Value::Object(attributes)).map_err(|error| self.problem(error.to_string()))
     }
 
-    /// Says that nothing else may be here.
+    /// Checks that no attributes or blocks remain.
     pub fn done(self) -> Result<(), Problem> {
         if let Some((key, _)) = self.attributes.first() {
-            return Err(self.problem(format!("`{key}` is not known here")));
+            return Err(self.problem(format!("unknown attribute `{key}`")));
         }
         if let Some(block) = self.children.first() {
-            return Err(self.problem(format!("a block `{}` is not known here", block.identifier())));
+            return Err(self.problem(format!("unknown block `{}`", block.identifier())));
         }
         Ok(())
     }

@@ -1,4 +1,4 @@
-//! What a version demands of a member's configuration, beyond knowing the options' names.
+//! What each version requires of a member's configuration, apart from option names.
 
 use serde::{Deserialize, Serialize};
 
@@ -8,7 +8,7 @@ use super::fact::Fact;
 use super::versions::Versions;
 use crate::units::Span;
 
-/// A rule about values, sources or files of a member's configuration, and the versions in which it holds.
+/// A rule about the values, sources or files of a member's configuration, and the versions that it applies to.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct ConfigRule {
     #[serde(flatten)]
@@ -20,7 +20,8 @@ pub struct ConfigRule {
     pub looks_at: LooksAt,
 }
 
-/// Where etcd looks for what breaks a rule. Of a member with a config file nothing else counts, and some rules are not held against it.
+/// The configuration sources in which etcd enforces a rule. A member with a config file ignores all other sources, and
+/// some rules are not enforced in that file.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum LooksAt {
@@ -35,86 +36,86 @@ impl LooksAt {
     }
 }
 
-/// What etcd does where the rule is broken.
+/// What etcd does if the rule is violated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Effect {
-    /// It does not start: the rule must hold before a member is stopped.
+    /// etcd does not start, so the rule must be satisfied before a member is stopped.
     Exits,
-    /// It starts, and other members or clients cannot talk to it.
+    /// etcd starts, but peers or clients cannot connect to it.
     RefusesConnections,
-    /// It starts and takes another value than the one that is written.
+    /// etcd starts, but uses a value other than the configured one.
     TakesAnother,
-    /// It starts and says something in its log.
+    /// etcd starts and logs a warning.
     Warns,
 }
 
-/// The closed list of what can be demanded; the numbers and names are in the data.
+/// The kinds of configuration rule. Their numbers and option names come from the data files.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "rule", rename_all = "kebab-case", deny_unknown_fields)]
 pub enum ConfigRuleKind {
-    /// Hosts in these URL options are IP addresses or `localhost` (or the URL is a unix socket).
+    /// Hosts in these URL options must be IP addresses or `localhost`, unless the URL is a Unix socket.
     UrlHostsAreIps { options: Vec<String> },
-    /// URLs in these options name a host.
+    /// URLs in these options must include a host.
     UrlsHaveHosts { options: Vec<String> },
-    /// No option is set both as an argument and in the environment.
+    /// No option may be set both as a flag and in the environment.
     SetInOnePlace {},
-    /// These keys of the config file hold a YAML value of this type.
+    /// These config file keys must have a YAML value of this type.
     ConfigKeyType { keys: Vec<String>, yaml_type: YamlType },
-    /// These keys of the config file, where they stand at all, have a value.
+    /// These config file keys must have a value if they are present.
     ConfigKeysHaveValues { keys: Vec<String> },
-    /// These keys of the config file, which are no option's, decide who is let in. Other versions pass them over.
+    /// These config file keys control who may connect, but correspond to no option. Other versions ignore them.
     ConfigKeysGuard { keys: Vec<String> },
-    /// A switch that is on everywhere else is off where a config file does not name it.
+    /// A boolean option that is otherwise on by default is off if a config file does not set it.
     OffInConfigFile { option: String },
-    /// The option does not have one of these values.
+    /// The option must not have any of these values.
     ValueRefused {
         option: String,
         values: Vec<String>,
-        /// What does the same in that version, where something does.
+        /// The equivalent value in that version, if there is one.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         instead: Option<String>,
     },
-    /// The option, where it is set, has one of these values.
+    /// If the option is set, it must have one of these values.
     ValueOneOf {
         option: String,
         values: Vec<String>,
-        /// Capital letters count as small ones.
+        /// Whether the comparison is case-insensitive.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         any_case: bool,
     },
-    /// The option, where it is set, is a whole number or a span of time with its unit.
+    /// If the option is set, it must be a whole number or a duration with a unit.
     NumberOrDuration {
         option: String,
-        /// A number alone.
+        /// Whether only a number without a unit is allowed.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         only_whole: bool,
     },
-    /// Where `option` is set, `needs` is set as well.
+    /// If `option` is set, `needs` must be set too.
     Needs { option: String, needs: String },
-    /// At most one of these is set.
+    /// At most one of these options may be set.
     AtMostOneOf { options: Vec<String> },
-    /// `option` is not above `limit`.
+    /// `option` must not exceed `limit`.
     AtMost { option: String, limit: u64 },
-    /// These, where they are set, are above zero.
+    /// These options must be greater than zero if they are set.
     AboveZero { options: Vec<String> },
-    /// The election timeout is so many heartbeats at least, and at most so long.
+    /// The election timeout must be at least `heartbeats` heartbeat intervals, and at most `at_most`.
     ElectionTimeout { heartbeats: u32, at_most: Span },
-    /// The mode of the data directory.
+    /// The data directory must have this mode.
     DataDirMode { mode: String },
-    /// Peer certificates name the addresses that the peers connect from; `unless` switches that off.
+    /// Peer certificates must name the addresses that the peers connect from. The option `unless` disables the check.
     PeerCertificatesNameHosts { unless: String },
-    /// Certificates have a subject alternative name; the common name alone is not looked at.
+    /// Certificates must have a subject alternative name. The common name alone is not accepted.
     CertificatesHaveNames {},
-    /// A renamed option is not set under its old and its new name at once.
+    /// A renamed option must not be set under both its old and its new name.
     OneNameOfARenamedOption {},
-    /// An option that became a feature gate is not set beside that gate.
+    /// An option that became a feature gate must not be set together with that gate.
     OptionOrItsFeatureGate {},
-    /// `feature-gates` names only these.
+    /// `feature-gates` may contain only these gates.
     FeatureGatesKnown { gates: Vec<String> },
-    /// Keys of options that this version does not know stand without effect in a config file.
+    /// Config file keys for options that this version does not know are ignored.
     UnknownConfigKeys {},
-    /// Variables of options that this version does not know stand without effect in the environment.
+    /// Environment variables for options that this version does not know are ignored.
     UnknownEnvironment {},
 }
 
@@ -128,13 +129,13 @@ pub enum YamlType {
 }
 
 impl YamlType {
-    /// Whether a value of the type with this word will do. A key without a value is as good as none.
+    /// Returns whether a value of the named type is acceptable. A key without a value counts as absent.
     #[must_use]
     pub fn takes(self, word: &str) -> bool {
         word == self.word() || word == "null"
     }
 
-    /// As entries of a config file are told to be.
+    /// Returns the type's name, as it is reported for config file entries.
     #[must_use]
     pub const fn word(self) -> &'static str {
         match self {
@@ -157,7 +158,7 @@ impl ConfigRule {
         Ok(Self { fact, versions, rule, effect, looks_at })
     }
 
-    /// Options that the rule is about; the loader checks that they exist.
+    /// Returns the options that the rule refers to, so that the loader can check that they exist.
     pub(super) fn options_named(&self) -> Vec<&str> {
         match &self.rule {
             ConfigRuleKind::UrlHostsAreIps { options }

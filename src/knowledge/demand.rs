@@ -1,4 +1,5 @@
-//! What a rung demands of a cluster, and what may be wrong in its data: closed lists, with their numbers in the data.
+//! A rung's requirements, and the hazards in a cluster's data. The kinds are fixed here, and their parameters come from
+//! the data files.
 
 use serde::{Deserialize, Serialize};
 
@@ -9,13 +10,13 @@ use super::rung::targets;
 use super::versions::Versions;
 use crate::units::Version;
 
-/// Something that must hold on the old side.
+/// A condition that must be met while the cluster is on the old version.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Requirement {
     #[serde(flatten)]
     pub fact: Fact,
-    /// For which new versions.
+    /// The target versions that the hazard applies to.
     pub targets: Versions,
     pub check: Check,
     pub severity: Severity,
@@ -25,9 +26,9 @@ pub struct Requirement {
 #[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "KnowledgeSeverity"))]
 #[serde(rename_all = "kebab-case")]
 pub enum Severity {
-    /// Shown in the plan.
+    /// The plan shows a warning.
     Warn,
-    /// No plan is made.
+    /// The plan is refused.
     Refuse,
 }
 
@@ -35,43 +36,43 @@ pub enum Severity {
 #[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "KnowledgeCheck"))]
 #[serde(tag = "check", rename_all = "kebab-case", deny_unknown_fields)]
 pub enum Check {
-    /// Every member runs the minor that the rung leaves, or already the target.
+    /// Every member runs the rung's starting minor version, or already runs the target.
     OneMinorBelow {},
-    /// Every member runs this patch or a later one before the first is stopped.
+    /// Every member runs this patch release or a later one before the first member is stopped.
     MinimumPatch {
         at_least: Version,
         when: When,
     },
     AllMembersHealthy {},
     NoAlarms {},
-    /// Every member of the member list has started and answers; the declared ones are the listed ones.
+    /// Every listed member has started and responds, and the member list matches the spec.
     EveryListedMemberAnswers {},
-    /// The member list stays as it is from the first stop to the end.
+    /// The member list does not change from the first stop to the end of the rung.
     MembershipFrozen {},
-    /// A verified backup of all that the cluster holds, before the first stop.
+    /// A verified backup of all of the cluster's data is taken before the first stop.
     BackupBeforeFirstStop {},
-    /// A copy of each member's data directory, taken while it is stopped.
+    /// Each member's data directory is copied while the member is stopped.
     RollbackPointOfEachMember {},
-    /// Every option of every member is known to the target, and its flag parser accepts the arguments.
+    /// The target version knows every option of every member, and its flag parser accepts the arguments.
     OptionsAccepted {},
-    /// This switch is off (or not set) on every member.
+    /// This boolean option is off or unset on every member.
     OptionOff {
         option: String,
     },
     /// The cluster has no learners.
     NoLearners {},
-    /// Authentication is off, or nobody changes users, roles and passwords while versions are mixed.
+    /// Authentication is disabled, or users, roles and passwords do not change while versions are mixed.
     AuthFrozen {},
     AuthDisabled {},
-    /// No keys of the v2 API, and none was ever written that is still in a snapshot or the WAL.
+    /// There are no v2 keys, and no earlier v2 key remains in a snapshot or the WAL.
     NoV2Content {},
-    /// Where v2 keys or clients are in use, this option is set on every member before the rung.
+    /// If v2 keys or clients are in use, this option is set on every member before the rung.
     V2UsersSetOption {
         option: String,
     },
 }
 
-/// When a minimum patch matters.
+/// The condition under which a minimum patch release is required.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
@@ -81,13 +82,13 @@ pub enum When {
     HasLearners,
 }
 
-/// Something in the data itself that kills or splits members on this rung.
+/// Something in a cluster's data that makes members crash or diverge on this rung.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Hazard {
     #[serde(flatten)]
     pub fact: Fact,
-    /// For which new versions.
+    /// The target versions that the hazard applies to.
     pub targets: Versions,
     pub hazard: HazardKind,
     pub cure: Cure,
@@ -97,28 +98,28 @@ pub struct Hazard {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub enum HazardKind {
-    /// A raft snapshot that is newer than what the v3 database has applied: the database was never written since.
-    /// A member that runs one of `refused_by` is no such case: it would not have started.
+    /// A raft snapshot is ahead of the v3 database's applied index, because the database has not been written since. A
+    /// member that runs one of `refused_by` is not affected, or it would not have started.
     SnapshotAheadOfDatabase { refused_by: Versions },
-    /// A v3 database that was never written, and no raft snapshot: the new version replays the whole log into the
-    /// database, the first changes of membership as well.
+    /// The v3 database was never written and there is no raft snapshot, so the new version replays the whole log into
+    /// the database, including the initial membership changes.
     LogReplayedIntoDatabase,
-    /// Entries of the v2 store behind the last raft snapshot, which the new version does not accept.
+    /// The WAL has v2 store entries after the last raft snapshot, which the new version rejects.
     V2EntriesInWal {
         written_by: Versions,
         /// The new version still applies the v2 entries that set member attributes and the cluster version.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         accepts_metadata: bool,
     },
-    /// A log that goes back to a time when the cluster was at one of these: the new version does not get through it.
+    /// The log reaches back to when the cluster was at one of these versions, and the new version cannot replay it.
     LogBeginsIn { versions: Versions },
-    /// Learners or removed members that the v3 store remembers otherwise than the v2 store.
+    /// The v3 and v2 stores disagree about learners or removed members.
     MembershipStoresDiffer { fixed_in: Version },
     /// A member that is added while versions are mixed may panic.
     MemberAddedWhileMixed,
     /// Leases expire differently on old and new members.
     LeasesExpireDifferently,
-    /// Raft entries of a new kind make old members panic once the option is on.
+    /// If the option is enabled, a new type of raft entry makes old members panic.
     NewRaftEntry { option: String },
 }
 
@@ -128,11 +129,11 @@ pub enum HazardKind {
 pub enum Cure {
     /// A put and a delete through the v3 API while all members run the old version.
     V3WriteOnOldVersion,
-    /// Raft no-ops until every member has taken a snapshot: reads of the alarm list change nothing.
+    /// Raft no-ops (alarm list reads, which change nothing) until every member has taken a snapshot.
     RaftSnapshotByNoOps { snapshot_count_option: String },
-    /// Take the old side to this patch first.
+    /// An upgrade to this patch release of the old version first.
     PatchFirst { at_least: Version },
-    /// Nothing to clear: keep away from it while the rung lasts.
+    /// There is nothing to fix. Avoid the trigger during the rung.
     Abstain,
 }
 
@@ -152,7 +153,7 @@ impl Requirement {
         Ok(Self { fact, targets, check, severity })
     }
 
-    /// Options that it names; the loader checks that they exist.
+    /// Returns the option that the requirement refers to, so that the loader can check that it exists.
     pub(super) fn option_named(&self) -> Option<&str> {
         match &self.check {
             Check::OptionOff { option } | Check::V2UsersSetOption { option } => Some(option),

@@ -1,25 +1,26 @@
-//! What can be wrong with knowledge data: always a file, nearly always a block in it.
+//! Errors in the knowledge data. Each problem names a file, and usually a block in it.
 
 use std::fmt;
 use std::path::PathBuf;
 
-/// Why knowledge cannot be used. All problems of single blocks are found in one go; what does not fit together is told once there are none.
+/// Why the knowledge cannot be loaded. All problems in individual blocks are reported together. Inconsistencies between
+/// blocks are reported once those are fixed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum KnowledgeError {
     #[error("the knowledge data in {from} has {} problem{}:{}", .problems.len(), plural(.problems), list(.problems))]
     Data { from: String, problems: Vec<Problem> },
-    #[error("the folder of knowledge {} cannot be used: {why}", .dir.display())]
+    #[error("cannot use the knowledge directory {}: {why}", .dir.display())]
     Folder { dir: PathBuf, why: String },
-    #[error("the folder of knowledge data {} holds more than {limit} files: is it the right folder?", .dir.display())]
+    #[error("the knowledge directory {} contains more than {limit} files; check that it is the right directory", .dir.display())]
     TooManyFiles { dir: PathBuf, limit: usize },
 }
 
-/// One thing that is wrong, and where.
+/// A problem and its location.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Problem {
-    /// Relative to the data folder: `rungs/3.1-3.2.hcl`.
+    /// The path relative to the data directory, such as `rungs/3.1-3.2.hcl`.
     pub file: String,
-    /// The block, from the outside in: `rung "3.1" "3.2" > requirement "x"`; empty for the file as a whole.
+    /// The path of the block, outermost first, such as `rung "3.1" "3.2" > requirement "x"`. Empty for the whole file.
     pub block: String,
     pub what: String,
 }

@@ -9,20 +9,20 @@ use super::rung::Rung;
 use super::versions::Versions;
 use crate::units::Minor;
 
-/// A fact and what it is about.
+/// A fact and its scope.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Explanation<'a> {
     pub kind: FactKind,
-    /// The words; an option has none but its advice.
+    /// The descriptive texts. An option has none apart from its advice.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub fact: Option<&'a Fact>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub flag: Option<&'a Flag>,
-    /// The minor whose rung brings it; `None` for what holds on every rung, or on none.
+    /// The minor version whose rung introduces the fact. `None` if it applies to every rung or to none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub since: Option<Minor>,
-    /// In which versions it holds, or to which targets it applies, where that is limited.
+    /// The versions or targets that the fact applies to, if they are limited.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub versions: Option<&'a Versions>,
 }
@@ -52,7 +52,7 @@ pub enum FactKind {
 
 type Entry<'a> = (FactKind, &'a Fact, Option<&'a Versions>);
 
-/// Every fact; those that hold on every rung come once for each rung.
+/// Returns every fact. A fact that applies to every rung is repeated for each rung.
 fn entries(knowledge: &Knowledge) -> impl Iterator<Item = Entry<'_>> {
     let of_rungs = knowledge.rungs.iter().flat_map(|rung| {
         let own = [(FactKind::Rung, &rung.fact, None), (FactKind::Rollback, &rung.rollback.fact, None)];
@@ -100,7 +100,8 @@ pub(super) fn find<'a>(knowledge: &'a Knowledge, name: &str) -> Option<Explanati
     Some(Explanation { kind: FactKind::Option, fact: None, flag: Some(flag), since: None, versions })
 }
 
-/// The option that somebody writes as it stands on a member: `--debug`, `-debug=true`, `ETCD_DEBUG=1`, or its key in a config file.
+/// Finds an option from the way it is written on a member: `--debug`, `-debug=true`, `ETCD_DEBUG=1`, or its config file
+/// key.
 pub(super) fn option_written<'a>(knowledge: &'a Knowledge, text: &str) -> Option<&'a Flag> {
     let name = text.split(['=', ':']).next()?.trim().trim_start_matches('-');
     knowledge

@@ -1,28 +1,28 @@
-//! What every fact has: a name that stays, words for a person, and where it is from.
+//! What all facts have in common: a stable name, descriptive texts, and sources.
 
 use std::fmt;
 use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-/// The part of a fact that is written for people. `quorate explain NAME` shows it.
+/// The human-readable part of a fact, which `quorate explain NAME` shows.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Fact {
-    /// Unique in all the data, and stable: messages, plans and journals refer to it.
+    /// The fact's unique and stable name. Messages, plans and journals refer to it.
     pub name: String,
-    /// What holds, or what happens.
+    /// What is true, or what happens.
     pub what: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub why: Option<String>,
     /// What to do about it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub fix: Option<String>,
-    /// At least one.
+    /// The sources of the fact. There is at least one.
     pub sources: Vec<Source>,
 }
 
-/// Where a fact is from: `KIND REFERENCE`.
+/// The source of a fact, written as `KIND REFERENCE`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(try_from = "String", into = "String")]
@@ -33,19 +33,19 @@ pub struct Source {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SourceKind {
-    /// An upgrade guide of etcd, by its path in the repository or on the website.
+    /// An etcd upgrade guide, given by its path in the repository or on the website.
     Guide,
     /// Another page of etcd's documentation.
     Doc,
     /// etcd's changelog: `changelog 3.2`.
     Changelog,
-    /// An issue or pull request: `issue #9480`; of another project with its name in front.
+    /// An issue or pull request, such as `issue #9480`. Another project's issue is prefixed with that project's name.
     Issue,
-    /// A file of etcd at a tag: `code v3.2.32:pkg/transport/listener_tls.go`.
+    /// An etcd source file at a tag, such as `code v3.2.32:pkg/transport/listener_tls.go`.
     Code,
-    /// Seen with real binaries: `observed 2.1.1, 2.2.5`.
+    /// An observation with real binaries, such as `observed 2.1.1, 2.2.5`.
     Observed,
-    /// What somebody who added the fact knows it from: `own ticket OPS-1`.
+    /// The own source of the user who added the fact, such as `own ticket OPS-1`.
     Own,
 }
 
@@ -65,7 +65,10 @@ impl FromStr for Source {
     fn from_str(text: &str) -> Result<Self, String> {
         let wrong = || {
             let kinds = KINDS.map(|(word, _)| word).join(", ");
-            format!("\"{text}\" is not a source: write one of {kinds}, then what it is, such as \"issue #9480\"")
+            format!(
+                "\"{text}\" is not a valid source: write one of {kinds}, followed by a reference, such as \"issue \
+                 #9480\""
+            )
         };
         let (word, reference) = text.split_once(' ').ok_or_else(wrong)?;
         let kind = KINDS.iter().find(|(name, _)| *name == word).ok_or_else(wrong)?.1;

@@ -1,4 +1,4 @@
-//! What a version can do and how it is talked to.
+//! The features and APIs of each version.
 
 use serde::Serialize;
 
@@ -10,7 +10,8 @@ use crate::units::Version;
 
 macro_rules! features {
     ($($(#[$doc:meta])* $variant:ident = $name:literal,)+) => {
-        /// What the code asks of a version. Each has exactly one `feature` block in the data, which says when it holds.
+        /// A feature that the code queries. Each has exactly one `feature` block in the data, which lists the versions
+        /// that have it.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
         pub enum Feature {
             $($(#[$doc])* $variant,)+
@@ -19,7 +20,7 @@ macro_rules! features {
         impl Feature {
             pub const ALL: &[Self] = &[$(Self::$variant,)+];
 
-            /// The name of its fact in the data.
+            /// Returns the name of the feature's fact in the data.
             #[must_use]
             pub const fn name(self) -> &'static str {
                 match self {
@@ -31,43 +32,43 @@ macro_rules! features {
 }
 
 features! {
-    /// Served by gRPC on the client port; what quorate talks to members with.
+    /// The gRPC API on the client port, which quorate uses to talk to members.
     V3Api = "v3-api",
-    /// The binary can serve the v2 API at all.
+    /// The binary is able to serve the v2 API.
     V2Api = "v2-api",
-    /// It serves it unless told otherwise.
+    /// The v2 API is enabled by default.
     V2ApiByDefault = "v2-api-by-default",
-    /// `/version` is JSON with `etcdserver` and `etcdcluster`; before, one line of text.
+    /// `/version` returns JSON with `etcdserver` and `etcdcluster`. Earlier versions return one line of text.
     VersionIsJson = "version-is-json",
-    /// `/version` and Status tell the storage version.
+    /// `/version` and Status report the storage version.
     StorageVersion = "storage-version",
-    /// A GET of `/health` takes the time in which the raft log grows by itself.
+    /// A GET of `/health` waits until the raft log grows.
     HealthWaitsForLog = "health-waits-for-log",
-    /// A GET of `/health` writes a v2 entry into the raft log.
+    /// A GET of `/health` writes a v2 entry to the raft log.
     HealthProposesEntry = "health-proposes-entry",
-    /// The same, only where the member serves the v2 API.
+    /// A GET of `/health` writes a v2 entry to the raft log if the member serves the v2 API.
     HealthProposesEntryWithV2 = "health-proposes-entry-with-v2",
-    /// Entries of the v2 API are applied; without it the member panics on one.
+    /// The member applies v2 API entries. Without this feature, it panics on one.
     AppliesV2Entries = "applies-v2-entries",
-    /// The raft log says the cluster version as a key of the v2 store.
+    /// The raft log records the cluster version as a key of the v2 store.
     ClusterVersionInV2Store = "cluster-version-in-v2-store",
-    /// The same for entries of the call Alarm.
+    /// The member applies entries of the Alarm RPC. Without this feature, it panics on one.
     AppliesAlarmEntries = "applies-alarm-entries",
-    /// `/health` is false while an alarm is on.
+    /// `/health` is false while an alarm is active.
     HealthFalseOnAlarm = "health-false-on-alarm",
-    /// It tells systemd once it serves (`sd_notify`).
+    /// The member notifies systemd when it is ready (`sd_notify`).
     TellsReady = "tells-ready",
     /// `/livez` and `/readyz`.
     LivezReadyz = "livez-readyz",
     Metrics = "metrics",
     V2LeaderPath = "v2-leader-path",
     HashKv = "hash-kv",
-    /// A login with the name of nobody tells whether authentication is off.
+    /// A login with a nonexistent user name reveals whether authentication is disabled.
     LoginTellsOff = "login-tells-off",
-    /// `listen-client-urls` takes a unix socket.
+    /// `listen-client-urls` accepts a Unix socket.
     UnixClientSockets = "unix-client-sockets",
     MoveLeader = "move-leader",
-    /// The leader hands over by itself when it is told to stop.
+    /// The leader transfers leadership by itself when it is stopped.
     HandsOverAtStop = "hands-over-at-stop",
     Learners = "learners",
     /// Status has `raftAppliedIndex`, `errors`, `dbSizeInUse`, `isLearner`.
@@ -75,32 +76,32 @@ features! {
     LeaseTimeToLive = "lease-time-to-live",
     LinearizableMemberList = "linearizable-member-list",
     CorruptAlarm = "corrupt-alarm",
-    /// The Downgrade RPC may be used. 3.5 has it and must not be sent it.
+    /// The Downgrade RPC may be used. 3.5 has it too, but it must not be called there.
     DowngradeApi = "downgrade-api",
-    /// The cluster version is looked at on the first commit of a term, too.
+    /// The leader also checks the cluster version on the first commit of a term.
     VersionBumpOnNewTerm = "version-bump-on-new-term",
     PreVoteByDefault = "pre-vote-by-default",
     ConfigFile = "config-file",
     /// The config file's path may come from the environment.
     ConfigFileFromEnvironment = "config-file-from-environment",
     Etcdutl = "etcdutl",
-    /// A restore can be told to raise revisions.
+    /// A restore can bump the revision.
     BumpRevision = "bump-revision",
-    /// The v3 database says who is a member.
+    /// The v3 database is the source of truth for membership.
     MembersByDatabase = "members-by-database",
     SnapshotRestoreInEtcdctl = "snapshot-restore-in-etcdctl",
     GatewayV3Alpha = "gateway-v3alpha",
     GatewayV3Beta = "gateway-v3beta",
     GatewayV3 = "gateway-v3",
-    /// Log lines are JSON unless told otherwise.
+    /// Log lines are JSON by default.
     JsonLogsByDefault = "json-logs-by-default",
     /// Runs on arm64 and s390x only with ETCD_UNSUPPORTED_ARCH.
     NeedsUnsupportedArchSwitch = "needs-unsupported-arch-switch",
-    /// Runs on ppc64le without it.
+    /// Runs on ppc64le without ETCD_UNSUPPORTED_ARCH.
     SupportsPpc64le = "supports-ppc64le",
 }
 
-/// By which API the state of a member is read and its data is saved.
+/// The API that is used to read a member's state and back up its data.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum ClientApi {
@@ -108,7 +109,7 @@ pub enum ClientApi {
     V3,
 }
 
-/// What one version can do.
+/// The features of one version.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Features {
     set: Vec<Feature>,
@@ -137,7 +138,7 @@ impl Features {
     }
 }
 
-/// A fact that holds in some versions.
+/// A feature and the versions that have it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct FeatureFact {
     #[serde(flatten)]
@@ -153,7 +154,7 @@ impl FeatureFact {
         let versions = reader.required("in")?;
         let feature = Feature::ALL.iter().copied().find(|feature| feature.name() == fact.name);
         let Some(feature) = feature else {
-            return Err(reader.problem("no feature of this name is used by the code"));
+            return Err(reader.problem("the code uses no feature with this name"));
         };
         reader.done()?;
         Ok(Self { fact, feature, versions })

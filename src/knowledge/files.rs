@@ -1,4 +1,4 @@
-//! The files of the data: those that are built into the binary, and a user's own folder over them.
+//! The data files: the built-in ones, overlaid with a user's directory.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -6,23 +6,23 @@ use std::path::Path;
 
 use super::error::KnowledgeError;
 
-/// `modules/etcd`, as it was when this binary was built: path below that folder, and text. Listed by `build.rs`.
+/// The relative path and text of each file in `modules/etcd` at build time. `build.rs` generates the list.
 const BUILT_IN: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/knowledge.rs"));
 
-/// A folder of knowledge holds at most so many files, each at most so large: more is not ours.
+/// Limits on the files in a knowledge directory. A directory that exceeds them is probably the wrong one.
 const MOST_FILES: usize = 500;
 const LARGEST_FILE: u64 = 1024 * 1024;
 const DEEPEST: usize = 4;
 
-/// Path below the data folder, and text.
+/// The text of each file, by its path relative to the data directory.
 pub(super) type Files = BTreeMap<String, String>;
 
 pub(super) fn built_in() -> Files {
     BUILT_IN.iter().map(|(path, text)| ((*path).to_owned(), (*text).to_owned())).collect()
 }
 
-/// All options of etcd that this binary knows, each with the word for its type, by the first lines of their blocks: to read all
-/// knowledge takes longer.
+/// Returns the name and type of every built-in etcd option. It scans only the first lines of each block, which is
+/// faster than loading all the knowledge.
 #[must_use]
 pub fn option_types() -> Vec<(String, &'static str)> {
     let flags = BUILT_IN.iter().filter(|(path, _)| path.starts_with("flags/"));
@@ -39,7 +39,7 @@ pub fn option_types() -> Vec<(String, &'static str)> {
     options
 }
 
-/// The built-in files with those of a folder over them: a file of the same path takes the place of the built-in one.
+/// Returns the built-in files, overlaid with those in `dir`. A file replaces the built-in file with the same path.
 pub(super) fn with_folder(dir: &Path) -> Result<Files, KnowledgeError> {
     let mut files = built_in();
     let mut count = 0;
@@ -60,7 +60,7 @@ fn read_folder(
         let about = fs::metadata(&path).map_err(|error| failed(&path, error.to_string()))?;
         if about.is_dir() {
             if depth == 0 {
-                return Err(failed(&path, format!("folders are nested more than {DEEPEST} deep")));
+                return Err(failed(&path, format!("directories are nested more than {DEEPEST} deep")));
             }
             read_folder(root, &path, depth - 1, count, files)?;
             continue;
@@ -95,6 +95,6 @@ mod tests {
         let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("modules/etcd");
         let (mut found, mut count) = (Files::new(), 0);
         read_folder(&folder, &folder, DEEPEST, &mut count, &mut found).unwrap();
-        assert!(found.len() > 30 && built_in() == found, "build.rs lists what modules/etcd holds");
+        assert!(found.len() > 30 && built_in() == found, "build.rs must list every file in modules/etcd");
     }
 }

@@ -1,4 +1,4 @@
-//! The server's options: which version knows which, what it does without them, and what to write instead.
+//! etcd's server options: which versions accept them, their defaults, and their replacements.
 
 use std::collections::BTreeMap;
 
@@ -10,31 +10,32 @@ use super::fact::Source;
 use super::versions::Versions;
 use crate::units::{Minor, Version};
 
-/// One option of the etcd server, by its flag name without dashes.
+/// An etcd server option, identified by its flag name without leading dashes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Flag {
     pub name: String,
     /// The environment variable that sets it.
     pub env: String,
-    /// Its key in a config file, where that is not its name: `client-transport-security.cert-file`.
+    /// The option's config file key, if it differs from its name, such as `client-transport-security.cert-file`.
     pub config_key: Option<String>,
-    /// Versions that have no key for it in a config file.
+    /// The versions that do not read the option from a config file.
     pub not_in_config: Option<Versions>,
     pub kind: FlagKind,
-    /// Versions whose flag parser accepts it.
+    /// The versions whose flag parser accepts the option.
     pub versions: Versions,
-    /// Versions that accept it and call it deprecated.
+    /// The versions that accept the option but deprecate it.
     pub deprecated: Option<Versions>,
-    /// Versions that accept it and do nothing with it.
+    /// The versions that accept the option but ignore it.
     pub ignored: Option<Versions>,
     pub defaults: Vec<FlagDefault>,
-    /// What the server takes where the value is 0, in the option's own unit.
+    /// The effective value when the option is 0, in the option's own unit.
     pub zero_means: Option<String>,
     pub replacement: Option<Replacement>,
-    /// What is no longer guarded once a version ignores the option without a word. A step to such a version is refused.
+    /// The protection that is lost if a version silently ignores the option. A change to such a version is refused.
     pub guards: Option<String>,
-    /// A member that ran with it does not start without it: it goes with the binary.
+    /// Whether a member that has run with the option cannot start without it. If so, the option is removed only when
+    /// the binary is swapped.
     pub stays_on: bool,
     pub advice: Option<String>,
     pub sources: Vec<Source>,
@@ -51,9 +52,9 @@ pub enum FlagKind {
     Uint64,
     Duration,
     String,
-    /// A type of etcd's own: URLs, a choice of words, a list.
+    /// An etcd-specific type, such as URLs, a choice of values or a list.
     Value,
-    /// Kept so that old command lines parse.
+    /// Accepted only so that old command lines still parse.
     Ignored,
 }
 
@@ -64,44 +65,45 @@ pub struct FlagDefault {
     pub value: String,
 }
 
-/// What takes an option's place where it is deprecated or gone.
+/// The replacement for a deprecated or removed option.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "KnowledgeReplacement"))]
 #[serde(rename_all = "kebab-case")]
 pub enum Replacement {
     /// The same value under another name.
     Renamed { to: String },
-    /// A word in `feature-gates`: `GATE=VALUE`.
+    /// An entry in `feature-gates`: `GATE=VALUE`.
     FeatureGate { gate: String },
-    /// Other options; `{value}` in a value stands for the old value.
+    /// Other options. `{value}` in their values stands for the old value.
     Options {
         set: BTreeMap<String, String>,
-        /// Only when the old option had this value; with any other it can simply go.
+        /// The replacement applies only if the old option had this value. With any other value, the option can simply
+        /// be removed.
         when_value: Option<String>,
     },
-    /// The value is `HOST:PORT`; another option takes a URL of it.
+    /// The value is `HOST:PORT`, and another option takes it as a URL.
     Url(UrlOfAddress),
-    /// It can simply go.
+    /// The option can simply be removed.
     Remove,
 }
 
-/// How etcd itself made URLs of an option that holds an address.
+/// How etcd derived URLs from an option that holds an address.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct UrlOfAddress {
     /// The option that takes the URL.
     pub option: String,
-    /// Its scheme is https where this option is set.
+    /// The scheme is https if this option is set.
     pub https_with: String,
-    /// The option for which it stood as well, with its port on all addresses.
+    /// The listen option that the address also implied, with the same port on all addresses.
     pub listens: Option<String>,
-    /// Not so where this option is set.
+    /// The listen option is not implied if this option is set.
     pub unless: Option<String>,
 }
 
 impl UrlOfAddress {
-    /// The options that do what this address did; `is_set` tells of the member's others.
+    /// Returns the options that are equivalent to this address. `is_set` reports which other options the member has.
     pub fn options(&self, address: &str, is_set: impl Fn(&str) -> bool) -> Vec<(String, String)> {
         let scheme = if is_set(&self.https_with) { "https" } else { "http" };
         let port = address.rsplit(':').next().unwrap_or_default();
@@ -118,23 +120,24 @@ pub enum FlagState<'a> {
     Deprecated {
         instead: Option<&'a Replacement>,
     },
-    /// Accepted, without effect.
+    /// Accepted, but has no effect.
     Ignored,
-    /// The server exits with code 2 when it is given as an argument, and does not see it in the environment or in a config file.
+    /// The server exits with code 2 if the option is given as a flag, and ignores it in the environment or a config
+    /// file.
     Absent {
-        /// The last minor that knew it, when it is gone.
+        /// The last minor version that had the option, if it was removed.
         gone_after: Option<Minor>,
-        /// The version that brings it, when it is still to come.
+        /// The version that adds the option, if that is a later one.
         comes_with: Option<String>,
         instead: Option<&'a Replacement>,
         guards: Option<&'a str>,
         advice: Option<&'a str>,
     },
-    /// No version has an option of this name.
+    /// No version has an option with this name.
     Unknown,
 }
 
-/// What a step from one version to another does to the options.
+/// How an option changes from one version to another.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct OptionChange<'a> {
     pub flag: &'a str,
@@ -147,7 +150,7 @@ pub enum OptionChangeKind<'a> {
     Added,
     Removed,
     Deprecated,
-    /// Members that do not set it get another value.
+    /// The default changes, which affects members that do not set the option.
     Default {
         from: &'a str,
         to: &'a str,
@@ -228,19 +231,19 @@ impl Flag {
         }
     }
 
-    /// Its key in a config file; dots join the levels.
+    /// Returns the option's config file key, with dots between the levels.
     #[must_use]
     pub fn key(&self) -> &str {
         self.config_key.as_deref().unwrap_or(&self.name)
     }
 
-    /// False where a version takes the option as an argument or a variable alone.
+    /// Returns false if the version accepts the option only as a flag or an environment variable.
     #[must_use]
     pub fn is_read_from_config(&self, version: &Version) -> bool {
         self.kind != FlagKind::Ignored && self.not_in_config.as_ref().is_none_or(|without| !without.contains(version))
     }
 
-    /// What the server does when the option is not set; `None` where it has none or does not know the option.
+    /// Returns the default value, or `None` if there is none or the version does not have the option.
     #[must_use]
     pub fn default(&self, version: &Version) -> Option<&str> {
         let known = self.versions.contains(version);
@@ -248,7 +251,7 @@ impl Flag {
         found.map(|default| default.value.as_str())
     }
 
-    /// What counts in the end of a value that is set, or of none: its default, and what 0 stands for.
+    /// Returns the effective value: `set` or the default, with 0 replaced by what it stands for.
     #[must_use]
     pub fn effective<'a>(&'a self, set: Option<&'a str>, version: &Version) -> Option<&'a str> {
         let value = set.or_else(|| self.default(version))?;
@@ -273,7 +276,7 @@ impl Flag {
         }
     }
 
-    /// Ranges and names that the loader checks against the rest of the data.
+    /// Returns the version ranges, which the loader checks against the rest of the data.
     pub(super) fn ranges(&self) -> impl Iterator<Item = &Versions> {
         std::iter::once(&self.versions)
             .chain(self.deprecated.iter())
@@ -304,7 +307,7 @@ fn replacement(reader: &Reader, body: &Body) -> Result<Option<Replacement>, Prob
     found.extend(body.url_in.clone().map(Replacement::Url));
     found.extend(body.remove.filter(|remove| *remove).map(|_| Replacement::Remove));
     if body.replaced_when.is_some() && body.replaced_by.is_none() {
-        return Err(reader.problem("`replaced_when` says when `replaced_by` holds, which is missing"));
+        return Err(reader.problem("`replaced_when` requires `replaced_by`"));
     }
     if found.len() > 1 {
         return Err(

@@ -1,4 +1,4 @@
-//! Puts the files together, and finds the gaps in them.
+//! Combines the data files and checks them for gaps.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,7 +19,7 @@ use super::timing::{SettleRule, StopBound, Timing, VersionCheck};
 use super::versions::Versions;
 use crate::units::Minor;
 
-/// Everything that was read, before it is known to be whole.
+/// Everything that has been read, before it is validated.
 #[derive(Default)]
 struct Draft {
     lines: Vec<Line>,
@@ -35,7 +35,7 @@ struct Draft {
     stops: Vec<StopBound>,
     settles: Vec<SettleRule>,
     notes: Vec<Fact>,
-    /// Name of each fact, and where it stands.
+    /// Maps each fact's name to the place where it is defined.
     names: BTreeMap<String, String>,
     problems: Vec<Problem>,
 }
@@ -49,7 +49,7 @@ pub(super) fn assemble(from: &str, files: &Files) -> Result<Knowledge, Knowledge
         }
     }
     draft.sort();
-    // Whatever names a block that could not be read would be told as well.
+    // Skip these checks after a read error, or every reference to the unreadable block would be reported too.
     if draft.problems.is_empty() {
         draft.check_ladder();
         draft.check_references();
@@ -78,7 +78,7 @@ impl Draft {
             "every_rung" => {
                 let parts = Parts::read(&mut reader)?;
                 if parts.has_ways_down() {
-                    return Err(reader.problem("`rollback` and `downgrade` belong to a rung of their own"));
+                    return Err(reader.problem("`rollback` and `downgrade` must be in a specific rung"));
                 }
                 facts.extend(parts_facts(&parts));
                 self.every_rung.append(parts);
@@ -101,11 +101,11 @@ impl Draft {
                 facts.push(fact.clone());
                 self.notes.push(fact);
             }
-            other => return Err(reader.problem(format!("a block `{other}` is not known here"))),
+            other => return Err(reader.problem(format!("unknown block `{other}`"))),
         }
         for fact in facts {
             if let Some(first) = self.names.insert(fact.name.clone(), place.clone()) {
-                let what = format!("the name \"{}\" is taken by {first}", fact.name);
+                let what = format!("the name \"{}\" is already used by {first}", fact.name);
                 self.problems.push(Problem { file: file.clone(), block: path.clone(), what });
             }
         }
@@ -122,14 +122,14 @@ impl Draft {
         self.problems.push(Problem { file: file.to_owned(), block, what: what.into() });
     }
 
-    /// Every minor has its releases, and a rung leads from each to the next.
+    /// Checks that every minor version has a `minor` block, and that a rung leads from each to the next.
     fn check_ladder(&mut self) {
         if self.lines.is_empty() {
             self.gap("releases.hcl", String::new(), "there is no `minor` block");
         }
         let minors: Vec<Minor> = self.lines.iter().map(|line| line.minor).collect();
         for pair in minors.windows(2).filter(|pair| pair[0] == pair[1]) {
-            self.gap("releases.hcl", format!("minor \"{}\"", pair[0]), "there are two blocks for this minor");
+            self.gap("releases.hcl", format!("minor \"{}\"", pair[0]), "there are two blocks for this minor version");
         }
         let steps: Vec<(Minor, Minor)> = self.rungs.iter().map(|rung| (rung.from, rung.to)).collect();
         for pair in minors.windows(2) {
@@ -137,24 +137,24 @@ impl Draft {
             let name = format!("rung \"{}\" \"{}\"", pair[0], pair[1]);
             match found {
                 1 => {}
-                0 => self.gap("rungs/", name, "the ladder has a gap: there is no such block"),
-                _ => self.gap("rungs/", name, "there are two such blocks"),
+                0 => self.gap("rungs/", name, "the block is missing, which leaves a gap in the upgrade path"),
+                _ => self.gap("rungs/", name, "there are two blocks for this rung"),
             }
         }
         let ladder: BTreeSet<(Minor, Minor)> = minors.windows(2).map(|pair| (pair[0], pair[1])).collect();
         for (from, to) in steps.into_iter().filter(|step| !ladder.contains(step)) {
-            let what = "it does not lead from a known minor to the next one (releases.hcl has the minors)";
+            let what = "it does not lead from a known minor version to the next one (releases.hcl lists them)";
             self.gap("rungs/", format!("rung \"{from}\" \"{to}\""), what);
         }
     }
 
-    /// What facts refer to by name is there: options, features, causes.
+    /// Checks that the options, features and causes that facts refer to exist.
     fn check_references(&mut self) {
         let mut gaps = self.unknown_options();
         for pair in self.flags.windows(2).filter(|pair| pair[0].name == pair[1].name) {
             gaps.push((format!("flag \"{}\"", pair[0].name), "there are two blocks for this option".to_owned()));
         }
-        // A user's own folder may have been copied from a release that did not have this feature yet.
+        // A user's directory may have been copied from a release that did not have this feature yet.
         for feature in Feature::ALL.iter().filter(|feature| **feature != Feature::SupportsPpc64le) {
             if !self.features.iter().any(|fact| fact.feature == *feature) {
                 gaps.push((format!("feature \"{}\"", feature.name()), "the block is missing".to_owned()));
@@ -176,7 +176,7 @@ impl Draft {
         }
     }
 
-    /// Options that some fact names and that have no `flag` block: the fact, and what is wrong.
+    /// Returns the references to options that have no `flag` block, as pairs of fact and problem.
     fn unknown_options(&self) -> Vec<(String, String)> {
         let mut named: Vec<(String, &str)> = Vec::new();
         for flag in &self.flags {
@@ -201,11 +201,12 @@ impl Draft {
         let known = |option: &str| self.flags.binary_search_by(|flag| flag.name.as_str().cmp(option)).is_ok();
         let missing = named.into_iter().filter(|(_, option)| !known(option));
         missing
-            .map(|(place, option)| (place, format!("it names the option \"{option}\", which has no `flag` block")))
+            .map(|(place, option)| (place, format!("it refers to the option \"{option}\", which has no `flag` block")))
             .collect()
     }
 
-    /// Ranges end at minors that exist; every minor has what the planner will ask for.
+    /// Checks that version ranges use only known minor versions, and that every minor version has the facts that the
+    /// planner needs.
     fn check_ranges(&mut self) {
         let minors: BTreeSet<Minor> = self.lines.iter().map(|line| line.minor).collect();
         let mut ranges: Vec<(String, Versions)> = Vec::new();
@@ -232,7 +233,7 @@ impl Draft {
                 self.gap(
                     "(all files)",
                     block.clone(),
-                    format!("\"{range}\" names {minor}, which has no `minor` block"),
+                    format!("\"{range}\" refers to {minor}, which has no `minor` block"),
                 );
             }
         }
@@ -242,7 +243,7 @@ impl Draft {
             .filter(|minor| !self.backups.iter().any(|rule| rule.versions.touches(*minor)))
             .collect();
         for minor in bare {
-            self.gap("(all files)", format!("minor \"{minor}\""), "no `backup` block says how its data is saved");
+            self.gap("(all files)", format!("minor \"{minor}\""), "no `backup` block covers this version");
         }
     }
 
@@ -259,7 +260,8 @@ impl Draft {
             rung.proofs.splice(0..0, common.proofs.iter().cloned());
         }
         let Some(stop) = self.stops.pop() else {
-            // check_references has refused data without exactly one; kept as an error, not a panic.
+            // check_references has already rejected data without exactly one. Return an error instead of panicking
+            // anyway.
             return Err(KnowledgeError::Data { from: from.to_owned(), problems: Vec::new() });
         };
         Ok(Knowledge {
@@ -312,7 +314,7 @@ fn parts_facts(parts: &Parts) -> Vec<Fact> {
     requirements.chain(hazards).chain(changes).chain(advisories).chain(proofs).cloned().collect()
 }
 
-/// The facts of a rung, each once.
+/// Returns each fact of a rung once.
 pub(super) fn rung_facts(rung: &Rung) -> Vec<Fact> {
     let downgrade = rung.downgrade.iter();
     let of_downgrade =

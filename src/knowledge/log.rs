@@ -1,4 +1,4 @@
-//! Tells the log lines that belong to an upgrade from those that do not.
+//! Separates the log lines that are normal during an upgrade from those that are not.
 
 use serde::{Deserialize, Serialize};
 
@@ -9,17 +9,17 @@ use super::pattern::Pattern;
 use super::versions::Versions;
 use crate::units::Version;
 
-/// A kind of line that etcd writes, and what it means.
+/// A kind of etcd log line, and what it means.
 #[derive(Debug, Clone, Serialize)]
 pub struct LogPattern {
     #[serde(flatten)]
     pub fact: Fact,
-    /// Versions of the member that writes it.
+    /// The versions that write this line.
     pub versions: Versions,
     pub class: LogClass,
     pub moment: LogMoment,
     pub regex: Pattern,
-    /// The hazard, defect or rule that it is the symptom of.
+    /// The hazard, defect or rule that this line is a symptom of.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cause: Option<String>,
 }
@@ -27,45 +27,45 @@ pub struct LogPattern {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum LogClass {
-    /// Belongs to the moment; no reason to worry.
+    /// Normal in the given phase, and harmless.
     Expected,
-    /// Shows that something has been reached.
+    /// Marks progress.
     Success,
-    /// Shows that something is wrong.
+    /// Indicates a problem.
     Trouble,
-    /// A word that makes a line without a level worth showing, unless it is expected.
+    /// A word that makes a line without a log level worth showing, unless the line is expected.
     Suspect,
 }
 
-/// When such a line is ordinary.
+/// The phase in which a line is normal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum LogMoment {
     AnyTime,
-    /// Another member, or this one, is being stopped or is down.
+    /// This member or another one is stopping or down.
     MemberDown,
     MemberStarts,
-    /// Members run two minors.
+    /// The members run two different minor versions.
     MixedVersions,
     Completion,
 }
 
-/// What a line is.
+/// The classification of a log line.
 #[derive(Debug, Clone, Copy)]
 pub enum LogVerdict<'a> {
     Expected(&'a LogPattern),
     Success(&'a LogPattern),
     Trouble(&'a LogPattern),
-    /// A warning or worse that no pattern knows.
+    /// A warning or worse that matches no pattern.
     Unexpected(LogLevel),
-    /// Nothing to say about it.
+    /// A routine line that needs no attention.
     Ordinary,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum LogLevel {
-    /// The line has no level: Go's own log format (2.0, 2.1), or journald took it off.
+    /// The line has no level, because it is in Go's default log format (2.0, 2.1) or journald stripped it.
     Unmarked,
     Debug,
     Info,
@@ -75,7 +75,7 @@ pub enum LogLevel {
     Critical,
 }
 
-/// So much of a line is looked at.
+/// Only this many bytes of a line are matched.
 const LONGEST_LINE: usize = 4096;
 
 #[derive(Deserialize)]
@@ -105,8 +105,8 @@ impl LogPattern {
 }
 
 impl LogLevel {
-    /// Reads the level of a line in etcd's two formats, `DATE TIME.MICROS W | package: text` and JSON, and in that of
-    /// its libraries, `raftDATE TIME INFO: text` and `WARNING: DATE TIME text`.
+    /// Parses the level of a log line. Supports etcd's two formats (`DATE TIME.MICROS W | package: text` and JSON) and
+    /// those of its libraries (`raftDATE TIME INFO: text` and `WARNING: DATE TIME text`).
     #[must_use]
     pub fn of(line: &str) -> Self {
         let line = line.trim_start();
@@ -155,7 +155,8 @@ fn json_level(line: &str) -> LogLevel {
     }
 }
 
-/// What a line of a member of this version is. Trouble wins over success, success over what is expected.
+/// Classifies a log line of a member with this version. Trouble takes precedence over success, and success over
+/// expected.
 pub(super) fn classify<'a>(patterns: &'a [LogPattern], version: &Version, line: &str) -> LogVerdict<'a> {
     let end = (0..=line.len().min(LONGEST_LINE)).rev().find(|at| line.is_char_boundary(*at)).unwrap_or(0);
     let line = &line[..end];

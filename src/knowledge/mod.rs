@@ -1,12 +1,12 @@
-//! Knowledge: what is known of etcd's versions.
+//! Facts about etcd versions.
 //!
-//! In come the files of `modules/etcd/*.hcl`, built into the binary, with a user's own folder over them. Out go typed
-//! facts: the ladder of minors and what each rung demands, what may be wrong in the data, how each rung is undone,
-//! options by version, releases, what a version can do, log lines, waits. Every fact has a name that stays and a
-//! source. The data is checked for gaps when it is read: a rung without its rollback rule is an error, not a surprise.
+//! The input is the built-in `modules/etcd/*.hcl` files, optionally overlaid with a user's directory. The output is
+//! typed facts: the minor versions and each rung's requirements, hazards and rollback rule, as well as options by
+//! version, releases, features, log patterns and wait times. Every fact has a stable name and a source. Loading checks
+//! the data for gaps, so a rung without a rollback rule is an error up front.
 //!
-//! This room answers "does fact F hold in version V"; it decides nothing, reads no host, and knows of no plan. No
-//! other room compares versions for the sake of an etcd fact.
+//! This module answers "does fact F apply to version V". It makes no decisions, reads no hosts and knows nothing about
+//! plans. No other module compares versions to establish an etcd fact.
 
 mod backup;
 mod block;
@@ -53,10 +53,10 @@ pub use rung::{
 pub use timing::{SettleRule, StopBound, Timing, VersionCheck};
 pub use versions::{Versions, VersionsError};
 
-/// All that is known. Made once, read by everybody.
+/// All known facts. They are loaded once and then shared read-only.
 #[derive(Debug, Clone)]
 pub struct Knowledge {
-    /// The ladder, in order.
+    /// The minor versions, in ascending order.
     minors: Vec<Minor>,
     lines: Vec<Line>,
     rungs: Vec<Rung>,
@@ -71,13 +71,13 @@ pub struct Knowledge {
 }
 
 impl Knowledge {
-    /// What is built into this binary.
+    /// Loads the facts that are built into this binary.
     pub fn embedded() -> Result<Self, KnowledgeError> {
         load::assemble("this binary", &files::built_in())
     }
 
-    /// The same, with the files of a folder over it: a file takes the place of the built-in one of its path
-    /// (`rungs/3.1-3.2.hcl`), others are added.
+    /// Loads the built-in facts, overlaid with the files in `dir`. A file replaces the built-in file with the same path
+    /// (such as `rungs/3.1-3.2.hcl`), and other files are added.
     pub fn load(dir: Option<&Path>) -> Result<Self, KnowledgeError> {
         match dir {
             None => Self::embedded(),
@@ -85,7 +85,7 @@ impl Knowledge {
         }
     }
 
-    /// The ladder, lowest first.
+    /// Returns the minor versions, lowest first.
     #[must_use]
     pub fn minors(&self) -> &[Minor] {
         &self.minors
@@ -108,7 +108,7 @@ impl Knowledge {
         self.rungs.iter().find(|rung| rung.from == from && rung.to == to)
     }
 
-    /// Whether a version on the way to `to`, or that itself, does not bear users' own content of the v2 store.
+    /// Returns whether any version on the upgrade path, up to and including `to`, rejects user data in the v2 store.
     #[must_use]
     pub fn ends_v2_content(&self, from: Minor, to: &Version) -> bool {
         let ahead = self.rungs.iter().filter(|rung| rung.from >= from && rung.to <= to.minor());
@@ -121,14 +121,14 @@ impl Knowledge {
         next.flat_map(|rung| &rung.hazards).any(|hazard| matches!(hazard.hazard, HazardKind::V2EntriesInWal { .. }))
     }
 
-    /// The rung that leads to this minor, where etcd has a way for a completed cluster to go down it again.
+    /// Returns the rung that leads to this minor version, if etcd can downgrade a cluster that has completed it.
     #[must_use]
     pub fn rung_down_from(&self, minor: Minor) -> Option<&Rung> {
         let rung = self.rung(self.previous_minor(minor)?, minor)?;
         rung.downgrade.as_ref().map(|_| rung)
     }
 
-    /// The lowest minor that a completed cluster of this one can be taken down to, with nothing lost.
+    /// Returns the lowest minor version to which a cluster at `minor` can be downgraded without data loss.
     #[must_use]
     pub fn lowest_by_downgrade(&self, minor: Minor) -> Option<Minor> {
         let mut lowest = None;
@@ -143,7 +143,7 @@ impl Knowledge {
         &self.rungs
     }
 
-    /// The releases of a minor.
+    /// Returns the releases of a minor version.
     #[must_use]
     pub fn line(&self, minor: Minor) -> Option<&Line> {
         self.lines.iter().find(|line| line.minor == minor)
@@ -156,13 +156,13 @@ impl Knowledge {
         self.line(version.minor()).map_or(ReleaseStanding::UnknownMinor { newest }, |line| line.standing(version))
     }
 
-    /// The newest patch of a minor: what a climb takes.
+    /// Returns the latest patch release of a minor version, which a multi-version upgrade uses.
     #[must_use]
     pub fn latest(&self, minor: Minor) -> Option<&Version> {
         self.line(minor).map(|line| &line.latest)
     }
 
-    /// What is wrong with a version that runs somewhere, be it a target or not.
+    /// Returns the known defects of a version, whether or not it is a target.
     pub fn defects<'a>(&'a self, version: &'a Version) -> impl Iterator<Item = &'a Defect> {
         let lines = self.lines.iter().filter(|line| line.minor == version.minor());
         lines.flat_map(|line| &line.defects).filter(|defect| defect.versions.contains(version))
@@ -178,9 +178,10 @@ impl Knowledge {
         self.features.iter().find(|fact| fact.feature == feature).map(|fact| &fact.versions)
     }
 
-    /// Whether a member of this version may be made to write an entry that takes `feature` to apply: every version
-    /// that can be in its cluster must have it. A cluster's version is the lowest minor among its members, and the
-    /// others are at most one above; where it is not known, one below and one above are reckoned with.
+    /// Returns whether it is safe to make this member propose an entry that needs `feature` to be applied. Every
+    /// version that can be in its cluster must have the feature. The cluster version is the lowest minor version among
+    /// the members, and the others are at most one above it. If the cluster version is unknown, the minor versions
+    /// directly below and above the member's are assumed to be present.
     #[must_use]
     pub fn all_apply(&self, feature: Feature, server: &Version, cluster: Option<&Version>) -> bool {
         let own = server.minor();
@@ -200,7 +201,7 @@ impl Knowledge {
         self.flag(name).map_or(FlagState::Unknown, |flag| flag.state(version))
     }
 
-    /// Whether a version has an option of this name.
+    /// Returns whether a version has an option with this name.
     #[must_use]
     pub fn has_flag(&self, name: &str, version: &Version) -> bool {
         !matches!(self.flag_state(name, version), FlagState::Absent { .. } | FlagState::Unknown)
@@ -211,13 +212,13 @@ impl Knowledge {
         &self.flags
     }
 
-    /// What a step does to the options, by name.
+    /// Returns how the options change between two versions, sorted by name.
     pub fn option_changes<'a>(&'a self, from: &Version, to: &Version) -> Vec<OptionChange<'a>> {
         let change = |flag: &'a Flag| Some(OptionChange { flag: &flag.name, change: flag.change(from, to)? });
         self.flags.iter().filter_map(change).collect()
     }
 
-    /// Rules that a member's configuration must keep to run this version.
+    /// Returns the rules that a member's configuration must satisfy to run this version.
     pub fn config_rules<'a>(&'a self, version: &'a Version) -> impl Iterator<Item = &'a ConfigRule> {
         self.config_rules.iter().filter(|rule| rule.versions.contains(version))
     }
@@ -226,13 +227,13 @@ impl Knowledge {
         self.backups.iter().filter(|rule| rule.versions.contains(version))
     }
 
-    /// How a backup of the one version is restored to the other; `None` where it must not be.
+    /// Returns how to restore a backup of one version to another, or `None` if that is not allowed.
     #[must_use]
     pub fn restore_rule(&self, saves: KeySpace, of: &Version, into: &Version) -> Option<&RestoreRule> {
         self.restores.iter().find(|rule| rule.saves == saves && rule.of.contains(of) && rule.into.contains(into))
     }
 
-    /// Every way to restore what was saved on this version.
+    /// Returns all rules for restoring a backup that was taken on this version.
     pub fn restore_rules<'a>(&'a self, saves: KeySpace, of: &'a Version) -> impl Iterator<Item = &'a RestoreRule> {
         self.restores.iter().filter(move |rule| rule.saves == saves && rule.of.contains(of))
     }
@@ -246,25 +247,26 @@ impl Knowledge {
         self.logs.iter().filter(|pattern| pattern.versions.contains(version))
     }
 
-    /// What a log line of a member of this version is.
+    /// Classifies a log line of a member with this version.
     #[must_use]
     pub fn classify_log_line(&self, version: &Version, line: &str) -> LogVerdict<'_> {
         log::classify(&self.logs, version, line)
     }
 
-    /// The fact of this name: a rung (`3.1-3.2`), a requirement, a hazard, an option, …
+    /// Returns the fact with this name, such as a rung (`3.1-3.2`), a requirement, a hazard or an option.
     #[must_use]
     pub fn explain(&self, name: &str) -> Option<Explanation<'_>> {
         explain::find(self, name)
     }
 
-    /// The option that this text sets, as an argument, as a variable or in a config file: `--debug=true`, `ETCD_DEBUG`.
+    /// Returns the option that `text` sets as a flag, an environment variable or a config file key, such as
+    /// `--debug=true` or `ETCD_DEBUG`.
     #[must_use]
     pub fn option_written(&self, text: &str) -> Option<&Flag> {
         explain::option_written(self, text)
     }
 
-    /// Every name that `explain` knows, in order; for "did you mean".
+    /// Returns every name that `explain` knows, sorted, for "did you mean" suggestions.
     #[must_use]
     pub fn names(&self) -> Vec<&str> {
         explain::names(self)

@@ -1,5 +1,5 @@
-//! Regular expressions of the knowledge: their grammar is checked when they are read, and they are compiled when they are first
-//! used, for most commands use none.
+//! Regular expressions in the knowledge data. Their syntax is checked on load, but they are compiled on first use,
+//! because most commands use none.
 
 use std::sync::OnceLock;
 
@@ -20,10 +20,14 @@ impl Pattern {
 
     #[must_use]
     pub fn is_match(&self, line: &str) -> bool {
-        // What has the right grammar fails only by its size: hundreds of thousands of states.
+        // A syntactically valid pattern fails to compile only if it is huge (hundreds of thousands of states).
         let compiled = self.compiled.get_or_init(|| {
             let compiled = Regex::new(&self.text);
-            compiled.inspect_err(|error| tracing::warn!(%error, "a pattern of the knowledge matches nothing")).ok()
+            compiled
+                .inspect_err(
+                    |error| tracing::warn!(%error, "a knowledge pattern cannot be compiled and will match nothing"),
+                )
+                .ok()
         });
         compiled.as_ref().is_some_and(|regex| regex.is_match(line))
     }

@@ -1,4 +1,4 @@
-//! Minors and their releases: the newest patch, which patches to keep away from, what they are built for.
+//! Minor versions and their releases: the latest patch, the patches to avoid, and the supported platforms.
 
 use serde::{Deserialize, Serialize};
 
@@ -8,16 +8,16 @@ use super::fact::{Fact, Source};
 use super::versions::Versions;
 use crate::units::{Minor, Version};
 
-/// A minor line and its releases.
+/// A minor version and its releases.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Line {
     pub minor: Minor,
-    /// The newest patch that was known when the data was written: what a climb takes.
+    /// The latest patch release known when the data was written. A multi-version upgrade uses it.
     pub latest: Version,
-    /// Day of that release, `YYYY-MM-DD`, where known.
+    /// The date of that release (`YYYY-MM-DD`), if known.
     pub released: Option<String>,
     pub support: Support,
-    /// What upstream's release page has for Linux; architectures as releases name them.
+    /// The architectures for which upstream publishes Linux builds, as they appear in release file names.
     pub linux: Vec<String>,
     pub darwin: Vec<String>,
     pub windows: Vec<String>,
@@ -30,17 +30,17 @@ pub struct Line {
 pub enum Support {
     Supported,
     EndOfLife,
-    /// There is no release of it yet: refused, unless the spec allows it.
+    /// The version has not been released yet. It is refused unless the spec allows it.
     PreRelease,
 }
 
-/// What is wrong with some patches of a minor.
+/// A known defect in some patch releases of a minor version.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Defect {
     #[serde(flatten)]
     pub fact: Fact,
     pub versions: Versions,
-    /// The patch to take instead; in the same minor.
+    /// The patch release of the same minor version to use instead.
     pub use_instead: Version,
     pub weight: Weight,
 }
@@ -48,33 +48,33 @@ pub struct Defect {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Weight {
-    /// Worth knowing: it takes something rare, or something that quorate does not do.
+    /// Informational. The defect needs a rare condition, or an operation that quorate does not perform.
     Mention,
-    /// Never a target of a plan.
+    /// A plan never targets these releases.
     Refuse,
 }
 
-/// How a version stands to what is known.
+/// The status of a version, relative to the known releases.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ReleaseStanding<'a> {
     Latest,
-    /// A known minor, an older patch, nothing bad known that would forbid it.
+    /// An older patch release of a known minor version, with no defect that rules it out.
     Older {
         latest: &'a Version,
         mentions: Vec<&'a Defect>,
     },
-    /// Not to be installed.
+    /// Must not be installed.
     KnownBad {
         defects: Vec<&'a Defect>,
     },
-    /// Newer than the newest patch that this data knows: allowed, with a word of warning.
+    /// Newer than the latest known patch release. Allowed with a warning.
     NewerPatch {
         latest: &'a Version,
     },
     UnknownMinor {
         newest: Minor,
     },
-    /// A pre-release, or a minor that has no release yet: not to be installed but where somebody says so.
+    /// A pre-release, or a minor version with no release yet. Installed only if the spec allows it.
     PreRelease {
         latest: &'a Version,
     },
@@ -103,18 +103,18 @@ struct DefectBody {
 impl Line {
     pub(super) fn read(mut reader: Reader) -> Result<Self, Problem> {
         let label = reader.label()?;
-        let minor: Minor = label.parse().map_err(|error| reader.problem(format!("the label: {error}")))?;
+        let minor: Minor = label.parse().map_err(|error| reader.problem(format!("invalid label: {error}")))?;
         let sources = reader.sources()?;
         let body: Body = reader.rest()?;
         if body.latest.minor() != minor {
-            return Err(reader.problem(format!("`latest` is {}, which is no release of {minor}", body.latest)));
+            return Err(reader.problem(format!("`latest` is {}, which is not a release of {minor}", body.latest)));
         }
         let mut defects = Vec::new();
         for block in std::mem::take(&mut reader.children) {
             let child = reader.child(&block)?;
             match block.identifier() {
                 "defect" => defects.push(Defect::read(child, minor)?),
-                other => return Err(child.problem(format!("a block `{other}` is not known here: `defect` is"))),
+                other => return Err(child.problem(format!("unknown block `{other}`: only `defect` is allowed here"))),
             }
         }
         reader.done()?;
@@ -155,10 +155,11 @@ impl Defect {
         let DefectBody { versions, use_instead, weight } = reader.rest()?;
         let stays_inside = versions.minors_named().all(|named| named == minor);
         if !stays_inside {
-            return Err(reader.problem(format!("`in` is \"{versions}\", which goes beyond {minor}")));
+            return Err(reader.problem(format!("`in` is \"{versions}\", which includes versions outside {minor}")));
         }
         if use_instead.minor() != minor || versions.contains(&use_instead) {
-            return Err(reader.problem(format!("`use_instead` is {use_instead}, which is no good release of {minor}")));
+            return Err(reader
+                .problem(format!("`use_instead` is {use_instead}, which is not an unaffected release of {minor}")));
         }
         reader.done()?;
         Ok(Self { fact, versions, use_instead, weight })

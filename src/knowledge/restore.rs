@@ -1,4 +1,4 @@
-//! Which release a backup may be restored to, and by which means.
+//! Which releases a backup can be restored to, and how.
 
 use serde::{Deserialize, Serialize};
 
@@ -8,14 +8,14 @@ use super::error::Problem;
 use super::fact::Fact;
 use super::versions::Versions;
 
-/// A way to make a cluster of what was saved.
+/// A method of creating a cluster from a backup.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct RestoreRule {
     #[serde(flatten)]
     pub fact: Fact,
-    /// What ran where the backup was taken.
+    /// The versions that the backup may be taken on.
     pub of: Versions,
-    /// What the restored cluster will run.
+    /// The versions that the restored cluster may run.
     pub into: Versions,
     pub saves: KeySpace,
     pub means: RestoreMeans,
@@ -26,14 +26,14 @@ pub struct RestoreRule {
 #[serde(rename_all = "kebab-case")]
 pub enum RestoreMeans {
     EtcdctlSnapshotRestore,
-    /// Which took its place in 3.5.
+    /// `etcdutl snapshot restore`, which replaced the etcdctl command in 3.5.
     EtcdutlSnapshotRestore,
-    /// One member from the log of one; the others are added to it.
+    /// One member is started from the backed-up log, and the others are added to it.
     ForceNewCluster,
 }
 
 impl RestoreMeans {
-    /// The program of the release that does it on a host.
+    /// Returns the release's program that performs the restore on a host.
     #[must_use]
     pub const fn tool(self) -> &'static str {
         match self {
@@ -58,7 +58,7 @@ impl RestoreRule {
         let fact = reader.fact()?;
         let Body { of, into, saves, means } = reader.rest()?;
         if (saves == KeySpace::V2) != (means == RestoreMeans::ForceNewCluster) {
-            return Err(reader.problem("`force-new-cluster` is the means for v2 keys, and for nothing else"));
+            return Err(reader.problem("`force-new-cluster` must be used for v2 keys, and only for them"));
         }
         reader.done()?;
         Ok(Self { fact, of, into, saves, means })

@@ -1,4 +1,4 @@
-//! A rung of the ladder: everything that is known of the step from one minor to the next.
+//! A rung: everything known about the upgrade from one minor version to the next.
 
 use serde::{Deserialize, Serialize};
 
@@ -10,37 +10,37 @@ use super::pattern::Pattern;
 use super::versions::Versions;
 use crate::units::{Minor, Version};
 
-/// The step from one minor to the next. What holds on every rung is in it as well.
+/// The upgrade from one minor version to the next, including the facts that apply to every rung.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "KnowledgeRung"))]
 pub struct Rung {
-    /// Its name is `FROM-TO`.
+    /// The rung's own fact, named `FROM-TO`.
     #[serde(flatten)]
     pub fact: Fact,
     pub from: Minor,
     pub to: Minor,
-    /// What must hold before the first member is stopped, and while versions are mixed.
+    /// The conditions that must be met before the first member is stopped, and while versions are mixed.
     pub requirements: Vec<Requirement>,
-    /// What may be wrong in the data itself, how it shows, and what clears it.
+    /// Possible problems in the cluster's data, with their symptoms and fixes.
     pub hazards: Vec<Hazard>,
-    /// What changes without a word.
+    /// Silent changes in behavior.
     pub changes: Vec<Change>,
-    /// What clients notice.
+    /// Changes that affect clients.
     pub advisories: Vec<Advisory>,
-    /// What shows that the rung is done.
+    /// The checks that show that the rung is complete.
     pub proofs: Vec<Proof>,
     pub rollback: RollbackRule,
-    /// The way down after completion that etcd itself has, if any.
+    /// etcd's own way to downgrade after the rung is complete, if there is one.
     pub downgrade: Option<Downgrade>,
 }
 
-/// A change that stops nothing and may surprise.
+/// A change in behavior that does not block the upgrade but may be surprising.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Change {
     #[serde(flatten)]
     pub fact: Fact,
-    /// For which new versions.
+    /// The target versions that the advisory applies to.
     pub targets: Versions,
     pub affects: Affected,
     /// It applies to nearly every cluster, so a plan lists it among the advisories instead of warning about it.
@@ -53,31 +53,31 @@ pub struct Change {
 #[serde(tag = "affects", rename_all = "kebab-case", deny_unknown_fields)]
 pub enum Affected {
     EveryMember {},
-    /// Members that do not set one of these.
+    /// Members that set none of these options.
     MembersWithout {
         options: Vec<String>,
     },
-    /// Members that set one of these.
+    /// Members that set one of these options.
     MembersWith {
         options: Vec<String>,
     },
     /// Members that use a config file.
     MembersWithConfigFile {},
-    /// Members that have taken no raft snapshot since they began: at each start they go through all of their log.
+    /// Members that have never taken a raft snapshot, and so replay their whole log at every start.
     MembersWithoutRaftSnapshot {},
-    /// Members whose peers talk TLS.
+    /// Members that use TLS between peers.
     MembersWithPeerTls {},
-    /// Clusters that hold v2 keys or serve v2 clients.
+    /// Clusters that have v2 keys or serve v2 clients.
     V2Users {},
 }
 
-/// One line for those who run the clients.
+/// A short note for the owners of clients.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Advisory {
     #[serde(flatten)]
     pub fact: Fact,
-    /// For which new versions.
+    /// The target versions that the advisory applies to.
     pub targets: Versions,
     pub audience: Audience,
 }
@@ -86,15 +86,15 @@ pub struct Advisory {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum Audience {
-    /// Whatever talks to the cluster.
+    /// Any client of the cluster.
     AllClients,
     /// Programs built with etcd's Go client.
     GoClients,
-    /// Those who watch the cluster: metrics, logs, health checks.
+    /// Monitoring: metrics, logs and health checks.
     Monitoring,
-    /// Scripts around etcdctl and etcdutl.
+    /// Scripts that use etcdctl or etcdutl.
     CommandLine,
-    /// Whoever runs the members.
+    /// The operators of the members.
     Operators,
 }
 
@@ -110,35 +110,35 @@ pub struct Proof {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum ProofKind {
-    /// Every member's process is the target release.
+    /// Every member runs the target release.
     ServerVersion,
-    /// Every member says that the cluster version is the target minor.
+    /// Every member reports the target minor version as the cluster version.
     ClusterVersion,
-    /// Every member's storage version is the target minor.
+    /// Every member's storage version is the target minor version.
     StorageVersion,
     Healthy,
-    /// All members name the same leader.
+    /// All members report the same leader.
     OneLeader,
-    /// Applied index close to the leader's.
+    /// Every member's applied index is close to the leader's.
     CaughtUp,
     MemberListUnchanged,
-    /// HashKV at one revision is the same on all members, where all have it.
+    /// HashKV at the same revision is equal on all members, if all of them support it.
     HashesAgree,
 }
 
-/// How the rung is undone.
+/// How to roll back the rung.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct RollbackRule {
     #[serde(flatten)]
     pub fact: Fact,
-    /// While at least one member still runs the old version.
+    /// The rollback method while at least one member still runs the old version.
     pub mixed: MixedRollback,
-    /// Once the cluster version has moved, best first.
+    /// The rollback methods once the cluster version has changed, best first.
     pub after_completion: Vec<WayBack>,
-    /// What the old binary does when it is started on a member of a completed cluster.
+    /// What the old binary does if it is started on a member of a fully upgraded cluster.
     pub old_binary: OldBinary,
-    /// After a rollback, go up again only to this version or a later one.
+    /// After a rollback, upgrade again only to this version or a later one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub up_again_at_least: Option<Version>,
 }
@@ -147,9 +147,9 @@ pub struct RollbackRule {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum MixedRollback {
-    /// Stop, put the old binary back, start.
+    /// Stop the member, restore the old binary, and start it.
     SwapBinary,
-    /// The old binary cannot read what the new one wrote: remove the member, wipe it, add it again.
+    /// The old binary cannot read what the new one wrote, so remove the member, wipe it and add it again.
     RemoveAndReadd,
 }
 
@@ -157,13 +157,14 @@ pub enum MixedRollback {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum WayBack {
-    /// By the Downgrade API (`downgrade` block of the rung).
+    /// A downgrade with the Downgrade API (see the rung's `downgrade` block).
     DowngradeApi,
-    /// By old binaries that accept a newer cluster version (`downgrade` block of the rung).
+    /// A downgrade with old binaries that accept a newer cluster version (see the rung's `downgrade` block).
     NextVersionCompatible,
-    /// All members' data directories as they were at their stop, put back together; later writes are lost.
+    /// Restore all members' data directories together, as they were when each member was stopped. Later writes are
+    /// lost.
     RollbackPoints,
-    /// A restore of the backup; later writes are lost.
+    /// Restore the backup. Later writes are lost.
     Restore,
 }
 
@@ -171,20 +172,20 @@ pub enum WayBack {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "old_binary", rename_all = "kebab-case", deny_unknown_fields)]
 pub enum OldBinary {
-    /// It starts and serves as if nothing were wrong: only the tool can forbid it.
+    /// It starts and serves as if nothing were wrong, so only quorate can prevent this.
     StartsSilently {},
-    /// It exits with this code and a line that matches this expression.
+    /// It exits with this code, and logs a line that matches this regular expression.
     Refuses { exit_code: i32, message: String },
 }
 
-/// A way down after completion.
+/// A way to downgrade after the rung is complete.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Downgrade {
     #[serde(flatten)]
     pub fact: Fact,
     pub means: DowngradeMeans,
-    /// The lowest release that can be gone down to.
+    /// The oldest release that the downgrade can target.
     pub old_at_least: Option<Version>,
     pub requirements: Vec<Requirement>,
 }
@@ -193,13 +194,14 @@ pub struct Downgrade {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "means", rename_all = "kebab-case", deny_unknown_fields)]
 pub enum DowngradeMeans {
-    /// validate, enable, wait for cluster and storage version, then the old binaries one by one, leader last.
+    /// Validate and enable the downgrade, wait for the cluster and storage versions, then switch to the old binary one
+    /// member at a time, the leader last.
     DowngradeApi {},
-    /// Old binaries started with this option, one by one.
+    /// Start the old binary with this option, one member at a time.
     NextVersionCompatible { option: String },
 }
 
-/// What stands in an `every_rung` block or in a `rung` block.
+/// The contents of an `every_rung` or `rung` block.
 #[derive(Default)]
 pub(super) struct Parts {
     pub requirements: Vec<Requirement>,
@@ -224,13 +226,13 @@ impl Parts {
                 "proof" => parts.proofs.push(Proof::read(child)?),
                 "rollback" => parts.rollbacks.push(RollbackRule::read(child)?),
                 "downgrade" => parts.downgrades.push(Downgrade::read(child)?),
-                other => return Err(child.problem(format!("a block `{other}` is not known here"))),
+                other => return Err(child.problem(format!("unknown block `{other}`"))),
             }
         }
         Ok(parts)
     }
 
-    /// Whether there is anything that only a rung of its own can have.
+    /// Returns whether there is a `rollback` or `downgrade` block, which only a specific rung may have.
     pub fn has_ways_down(&self) -> bool {
         !self.rollbacks.is_empty() || !self.downgrades.is_empty()
     }
@@ -240,10 +242,10 @@ impl Rung {
     pub(super) fn read(mut reader: Reader) -> Result<Self, Problem> {
         let (from, to) = match reader.labels.as_slice() {
             [from, to] => (minor(&reader, from)?, minor(&reader, to)?),
-            _ => return Err(reader.problem("two labels are expected: the minor it leaves and the minor it leads to")),
+            _ => return Err(reader.problem("expected two labels: the old and the new minor version")),
         };
         if to <= from {
-            return Err(reader.problem("a rung leads up: the second label is the higher minor"));
+            return Err(reader.problem("the second label must be the higher minor version"));
         }
         let fact = reader.fact_named(format!("{from}-{to}"))?;
         let Parts { requirements, hazards, changes, advisories, proofs, rollbacks, downgrades } =
@@ -252,7 +254,7 @@ impl Rung {
             reader.problem(format!("exactly one `rollback` block is needed; {} found", found.len()))
         })?;
         if downgrades.len() > 1 {
-            return Err(reader.problem("at most one `downgrade` block can be here"));
+            return Err(reader.problem("at most one `downgrade` block is allowed"));
         }
         let downgrade = downgrades.into_iter().next();
         check_ways_back(&reader, &rollback, downgrade.as_ref())?;
@@ -260,13 +262,14 @@ impl Rung {
         Ok(Self { fact, from, to, requirements, hazards, changes, advisories, proofs, rollback, downgrade })
     }
 
-    /// The way down after completion, where a call of etcd's own begins it.
+    /// Returns the downgrade, if it uses etcd's Downgrade API.
     #[must_use]
     pub fn downgrade_api(&self) -> Option<&Downgrade> {
         self.downgrade.as_ref().filter(|downgrade| downgrade.means == DowngradeMeans::DowngradeApi {})
     }
 
-    /// The option by which an older binary bears a cluster that is still at the higher minor, where that is the way down.
+    /// Returns the option that lets an older binary join a cluster that is still at the higher minor version, if that
+    /// is how this rung is downgraded.
     #[must_use]
     pub fn borne_by(&self) -> Option<&str> {
         match &self.downgrade.as_ref()?.means {
@@ -275,29 +278,29 @@ impl Rung {
         }
     }
 
-    /// Advisories for one target release: some changes came with a patch.
+    /// Returns the advisories for a target release. Some apply only from a certain patch release.
     pub fn advisories_for<'a>(&'a self, target: &'a Version) -> impl Iterator<Item = &'a Advisory> {
         self.advisories.iter().filter(|advisory| advisory.targets.contains(target))
     }
 
-    /// Changes for one target release.
+    /// Returns the changes for a target release.
     pub fn changes_for<'a>(&'a self, target: &'a Version) -> impl Iterator<Item = &'a Change> {
         self.changes.iter().filter(|change| change.targets.contains(target))
     }
 
-    /// Requirements of a step from `running` to `target`.
+    /// Returns the requirements of an upgrade to `target`.
     pub fn requirements_for<'a>(&'a self, target: &'a Version) -> impl Iterator<Item = &'a Requirement> {
         self.requirements.iter().filter(|requirement| requirement.targets.contains(target))
     }
 
-    /// Hazards of a step to `target`.
+    /// Returns the hazards of an upgrade to `target`.
     pub fn hazards_for<'a>(&'a self, target: &'a Version) -> impl Iterator<Item = &'a Hazard> {
         self.hazards.iter().filter(|hazard| hazard.targets.contains(target))
     }
 }
 
 fn minor(reader: &Reader, text: &str) -> Result<Minor, Problem> {
-    text.parse().map_err(|error| reader.problem(format!("a label: {error}")))
+    text.parse().map_err(|error| reader.problem(format!("invalid label: {error}")))
 }
 
 fn check_ways_back(reader: &Reader, rule: &RollbackRule, downgrade: Option<&Downgrade>) -> Result<(), Problem> {
@@ -313,14 +316,14 @@ fn check_ways_back(reader: &Reader, rule: &RollbackRule, downgrade: Option<&Down
     if means == named {
         return Ok(());
     }
-    Err(reader.problem("`after_completion` and the `downgrade` block do not name the same way down"))
+    Err(reader.problem("`after_completion` and the `downgrade` block specify different downgrade methods"))
 }
 
-/// `to` of a block, or all versions.
+/// Reads a block's `to` attribute, which defaults to all versions.
 pub(super) fn targets(reader: &mut Reader) -> Result<Versions, Problem> {
     match reader.optional("to")? {
         Some(versions) => Ok(versions),
-        // "all" is the one text that always parses; its error is passed on all the same.
+        // "all" always parses, but propagate the error anyway.
         None => "all".parse().map_err(|error: super::versions::VersionsError| reader.problem(error.to_string())),
     }
 }
@@ -334,7 +337,7 @@ impl Change {
         Ok(Self { fact, targets, affects, general })
     }
 
-    /// Options that it names; the loader checks that they exist.
+    /// Returns the options that the change refers to, so that the loader can check that they exist.
     pub(super) fn options_named(&self) -> &[String] {
         match &self.affects {
             Affected::MembersWithout { options } | Affected::MembersWith { options } => options,
@@ -376,7 +379,7 @@ impl RollbackRule {
             Pattern::parse(message).map_err(|error| reader.problem(format!("`message`: {error}")))?;
         }
         if after_completion.is_empty() {
-            return Err(reader.problem("`after_completion` is empty: name at least the restore"));
+            return Err(reader.problem("`after_completion` is empty: list at least \"restore\""));
         }
         reader.done()?;
         Ok(Self { fact, mixed, after_completion, old_binary, up_again_at_least })
@@ -393,7 +396,9 @@ impl Downgrade {
             let child = reader.child(&block)?;
             match block.identifier() {
                 "requirement" => requirements.push(Requirement::read(child)?),
-                other => return Err(child.problem(format!("a block `{other}` is not known here: `requirement` is"))),
+                other => {
+                    return Err(child.problem(format!("unknown block `{other}`: only `requirement` is allowed here")));
+                }
             }
         }
         reader.done()?;

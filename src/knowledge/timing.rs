@@ -1,4 +1,4 @@
-//! How long etcd takes for things by itself, and how long a guide says to wait.
+//! How long etcd's own operations take, and how long the upgrade guides say to wait.
 
 use std::time::Duration;
 
@@ -10,28 +10,28 @@ use super::fact::Fact;
 use super::versions::Versions;
 use crate::units::{Bytes, Span, Version};
 
-/// How often the leader looks whether the cluster version can move.
+/// How often the leader checks whether it can raise the cluster version.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct VersionCheck {
     #[serde(flatten)]
     pub fact: Fact,
     pub versions: Versions,
     pub interval: Span,
-    /// How long to wait after the last member is healthy before something is called wrong.
+    /// How long to wait for the new cluster version, after the last member is healthy, before reporting a problem.
     pub patience: Span,
 }
 
-/// How long a member may take to stop by itself.
+/// How long a member may take to stop gracefully.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct StopBound {
     #[serde(flatten)]
     pub fact: Fact,
     pub at_least: Span,
-    /// Part of a request's timeout that does not depend on the election timeout.
+    /// The fixed part of the request timeout.
     pub request: Span,
-    /// How many election timeouts a request may take besides.
+    /// The number of election timeouts that are added to the request timeout.
     pub request_elections: u32,
-    /// How many such waits may follow each other.
+    /// How many request timeouts may pass in a row during a stop.
     pub requests: u32,
     pub margin: Span,
     /// Versions that wait up to one request timeout for open client streams before they stop.
@@ -40,7 +40,7 @@ pub struct StopBound {
 }
 
 impl StopBound {
-    /// The shortest deadline that is fair to a member with this election timeout.
+    /// Returns the shortest stop timeout that is safe for a member with this election timeout.
     #[must_use]
     pub fn deadline(&self, election_timeout: Duration) -> Duration {
         let request = self.request_timeout(election_timeout);
@@ -48,7 +48,7 @@ impl StopBound {
         all.max(self.at_least.duration())
     }
 
-    /// How long a member with this election timeout lets a request wait.
+    /// Returns the request timeout of a member with this election timeout.
     pub(crate) fn request_timeout(&self, election_timeout: Duration) -> Duration {
         self.request.duration().saturating_add(election_timeout.saturating_mul(self.request_elections))
     }
@@ -58,14 +58,14 @@ impl StopBound {
     }
 }
 
-/// The wait after each upgraded member of a cluster with much v2 data.
+/// The wait after upgrading each member of a cluster that has a lot of v2 data.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct SettleRule {
     #[serde(flatten)]
     pub fact: Fact,
-    /// Versions that are upgraded to.
+    /// The target versions that the rule applies to.
     pub targets: Versions,
-    /// Size of the newest raft snapshot file above which it holds.
+    /// The rule applies if the newest raft snapshot file is larger than this.
     pub over: Bytes,
     pub wait: Span,
     pub large_over: Bytes,
@@ -73,14 +73,14 @@ pub struct SettleRule {
 }
 
 impl SettleRule {
-    /// The wait for data of this size; `None` where the rule does not hold.
+    /// Returns the wait for data of this size, or `None` if the rule does not apply.
     #[must_use]
     pub fn wait_for(&self, v2_data: Bytes) -> Option<Span> {
         if v2_data > self.large_over { Some(self.large_wait) } else { (v2_data > self.over).then_some(self.wait) }
     }
 }
 
-/// All that is known of time.
+/// All timing facts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Timing {
     pub version_checks: Vec<VersionCheck>,
@@ -155,7 +155,9 @@ impl SettleRule {
         let fact = reader.fact()?;
         let SettleBody { to, over_bytes, wait, large_over_bytes, large_wait } = reader.rest()?;
         if large_over_bytes <= over_bytes || large_wait < wait {
-            return Err(reader.problem("the rule for large data must begin above the other one and wait no less"));
+            return Err(reader.problem(
+                "`large_over_bytes` must be above `over_bytes`, and `large_wait` must not be shorter than `wait`",
+            ));
         }
         reader.done()?;
         Ok(Self { fact, targets: to, over: over_bytes, wait, large_over: large_over_bytes, large_wait })

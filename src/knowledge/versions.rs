@@ -1,4 +1,4 @@
-//! For which versions a fact holds: the only place where versions are compared for a fact's sake.
+//! The set of versions that a fact applies to. This is the only place where versions are compared for a fact.
 
 use std::fmt;
 use std::str::FromStr;
@@ -7,18 +7,18 @@ use serde::{Deserialize, Serialize};
 
 use crate::units::{Minor, Version};
 
-/// A set of versions as the data writes it, in ascending parts joined by commas:
+/// A set of versions, written as ascending, comma-separated ranges:
 ///
-/// | text | means |
+/// | text | meaning |
 /// |---|---|
 /// | `all` | every version |
-/// | `3.2` | the whole minor |
+/// | `3.2` | the whole minor version |
 /// | `3.2.5` | this release only |
-/// | `3.2+`, `3.2.10+` | from here on, later minors too |
-/// | `2.0..3.2` | both ends included; an end that is a minor means the whole of it |
-/// | `3.4.25..3.4, 3.5.8+` | from a patch to the end of its minor, and again later |
+/// | `3.2+`, `3.2.10+` | this version and all later ones, including later minor versions |
+/// | `2.0..3.2` | an inclusive range, in which a minor version includes all of its patch releases |
+/// | `3.4.25..3.4, 3.5.8+` | from a patch release to the end of its minor version, and again from a later release |
 ///
-/// A pre-release counts as the release it leads to: what is said of 3.8 holds for 3.8.0-alpha.0.
+/// A pre-release counts as the release that it precedes, so a fact about 3.8 applies to 3.8.0-alpha.0.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(try_from = "String", into = "String")]
@@ -27,27 +27,28 @@ pub struct Versions {
     parts: Vec<Part>,
 }
 
-/// A place on the line of all releases: minor and patch.
+/// A release, as its minor version and patch number.
 type Point = (Minor, u32);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Part {
     first: Point,
-    /// `None`: no end.
+    /// `None` if the range is open-ended.
     last: Option<Point>,
 }
 
-/// Stands for the last patch of a minor, whichever that is.
+/// A patch number that stands for the last patch release of a minor version.
 const END_OF_MINOR: u32 = u32::MAX;
 
-/// Why a text is not a set of versions.
+/// Why a string is not a valid set of versions.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum VersionsError {
     #[error(
-        "\"{0}\" is not a range of versions: write \"3.2\", \"3.2.5\", \"3.2.10+\", \"2.0..3.2\", \"all\", or several with commas"
+        "\"{0}\" is not a range of versions: write \"3.2\", \"3.2.5\", \"3.2.10+\", \"2.0..3.2\", \"all\", or \
+         several ranges separated by commas"
     )]
     Form(String),
-    #[error("the range \"{0}\" is inverted: it ends before it begins")]
+    #[error("the range \"{0}\" is inverted: its end is before its start")]
     Inverted(String),
     #[error("the ranges in \"{0}\" overlap or are not in ascending order")]
     Order(String),
@@ -59,7 +60,7 @@ impl Versions {
         self.holds((version.minor(), version.patch()))
     }
 
-    /// Whether the fact holds for some release of this minor.
+    /// Returns whether the set contains any release of this minor version.
     #[must_use]
     pub fn touches(&self, minor: Minor) -> bool {
         self.parts
@@ -67,33 +68,33 @@ impl Versions {
             .any(|part| part.first <= (minor, END_OF_MINOR) && part.last.is_none_or(|last| last >= (minor, 0)))
     }
 
-    /// The first version from which it holds without a break up to `version`, as text: `3.4.25`, `3.2`.
+    /// Returns the start of the range that contains `version`, as text such as `3.4.25` or `3.2`.
     #[must_use]
     pub fn since(&self, version: &Version) -> Option<String> {
         let point = (version.minor(), version.patch());
         self.parts.iter().find(|part| part.holds(point)).map(|part| show(part.first))
     }
 
-    /// Where the fact ended before `version`: the last minor in which it held.
+    /// Returns the minor version in which the last range before `version` ends.
     #[must_use]
     pub fn ended_before(&self, version: &Version) -> Option<Minor> {
         let point = (version.minor(), version.patch());
         self.parts.iter().rev().filter_map(|part| part.last).find(|last| *last < point).map(|last| last.0)
     }
 
-    /// Where the fact begins after `version`.
+    /// Returns the start of the first range after `version`.
     #[must_use]
     pub fn begins_after(&self, version: &Version) -> Option<String> {
         let point = (version.minor(), version.patch());
         self.parts.iter().map(|part| part.first).find(|first| *first > point).map(show)
     }
 
-    /// Every minor that is named as an end of a part; the loader checks that each of them exists.
+    /// Returns the minor version at each end of each range, so that the loader can check that they exist.
     pub(super) fn minors_named(&self) -> impl Iterator<Item = Minor> {
         self.parts.iter().flat_map(|part| std::iter::once(part.first.0).chain(part.last.map(|last| last.0)))
     }
 
-    /// Whether the text is `all`, and so names no minor that would have to exist.
+    /// Returns whether the text is `all`, which refers to no particular minor version.
     #[must_use]
     pub fn is_all(&self) -> bool {
         self.text == "all"
@@ -114,7 +115,8 @@ fn show((minor, patch): Point) -> String {
     if patch == 0 { minor.to_string() } else { format!("{minor}.{patch}") }
 }
 
-/// Reads one end: `3.2` or `3.2.5`. A minor stands for its first patch, or, as the end of a range, for its last one.
+/// Parses one end of a range, such as `3.2` or `3.2.5`. A minor version stands for its first patch release, or for its
+/// last one at the end of a range.
 fn point(text: &str, of_minor: u32) -> Option<Point> {
     if let Ok(version) = text.parse::<Version>() {
         return version.pre_release().is_none().then_some((version.minor(), version.patch()));

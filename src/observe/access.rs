@@ -1,4 +1,4 @@
-//! How a member's etcd is reached and by which certificates: pure decisions on the member's options and the spec.
+//! Decides how to reach a member's etcd and with which certificates, from the member's options and the spec. No I/O.
 
 use std::collections::BTreeMap;
 
@@ -8,18 +8,18 @@ use crate::observe::inventory::MemberFacts;
 use crate::spec::model::{ClientAccess, Member, Password, Pem};
 use crate::units::absolute;
 
-/// Where a member's client port is, as seen from its host.
+/// The member's client endpoint, as seen from its host.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Target {
-    /// For messages: what was dialed.
+    /// The URL that is dialed, for messages.
     pub url: String,
     pub address: String,
     pub port: u16,
-    /// For TLS: the name that the server's certificate must be for.
+    /// The name that the server's TLS certificate must be valid for.
     pub tls_server_name: Option<String>,
 }
 
-/// Where a PEM text comes from.
+/// The source of a PEM text.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Material {
     /// A path on the member's host.
@@ -33,14 +33,14 @@ pub struct Materials {
     pub ca: Option<Material>,
     pub cert: Option<Material>,
     pub key: Option<Material>,
-    /// What the member shows its clients.
+    /// The certificate that the member presents to clients.
     pub shown: Option<Material>,
 }
 
 impl Materials {
-    /// Paths on the host whose text is wanted.
+    /// Returns the paths on the host that must be read.
     pub fn paths(&self) -> impl Iterator<Item = &str> {
-        // The member's own is often both.
+        // The member's own certificate often serves as both client and server certificate.
         let shown = Some(&self.shown).filter(|shown| **shown != self.cert);
         [&self.ca, &self.cert, &self.key].into_iter().chain(shown).filter_map(|material| match material {
             Some(Material::OnHost(path)) => Some(path.as_str()),
@@ -49,7 +49,7 @@ impl Materials {
     }
 }
 
-/// A URL of etcd: scheme, host and port.
+/// The scheme, host and port of an etcd URL.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Url {
     tls: bool,
@@ -57,10 +57,11 @@ struct Url {
     port: u16,
 }
 
-/// etcd's own default where `listen-client-urls` is not set.
+/// etcd's default when `listen-client-urls` is not set.
 const DEFAULT_CLIENT_URL: &str = "http://localhost:2379";
 
-/// Where to talk to the member: one of its own listen URLs; the declared URL while nothing is known of it.
+/// Returns the endpoint to dial: one of the member's listen URLs, or the declared URL if nothing is known about the
+/// member.
 pub fn target(
     facts: Option<&MemberFacts>,
     declared: &str,
@@ -73,7 +74,7 @@ pub fn target(
         return Ok(made(&url, url.host.clone()));
     };
     let option = |name: &str| facts.option(name).map(|option| option.value.as_str()).filter(|value| !value.is_empty());
-    // Before 3.0 an address may say it.
+    // Before 3.0, an address option may set the URL.
     let mut of_addresses = facts.options.iter().filter(|set| set.effective).flat_map(|set| {
         match knowledge.flag(&set.name).and_then(|flag| flag.replacement.as_ref()) {
             Some(Replacement::Url(url)) => url.options(&set.value, |name| option(name).is_some()),
@@ -87,8 +88,9 @@ pub fn target(
     Ok(made(&url, server_name(Some(facts), member)))
 }
 
-/// Where the member's HTTP may be, the likeliest place first; empty where that can only be `target`. What the spec declares may
-/// come with a restart, what is set may go with one, and older patches do not know the option.
+/// Returns the endpoints where the member may serve HTTP, most likely first, or nothing if `target` is the only
+/// candidate. A restart may add the option that the spec declares or remove the current one, and older patch releases
+/// do not support it.
 pub fn http_targets(
     facts: Option<&MemberFacts>,
     settings: &BTreeMap<String, String>,
@@ -111,7 +113,7 @@ pub fn http_targets(
     if places.len() > 1 { places } else { Vec::new() }
 }
 
-/// The name that the certificate of the member's server is for.
+/// Returns the name that the member's server certificate should be valid for.
 fn server_name(facts: Option<&MemberFacts>, member: &Member) -> String {
     let advertised = || {
         let urls = &facts?.option("advertise-client-urls")?.value;
@@ -122,7 +124,7 @@ fn server_name(facts: Option<&MemberFacts>, member: &Member) -> String {
 }
 
 fn made(url: &Url, server_name: String) -> Target {
-    // What listens on all addresses is dialed on the loopback one, on the member's own host.
+    // A wildcard listen address is dialed on the loopback address of the member's host.
     let address = match url.host.as_str() {
         "0.0.0.0" | "localhost" => "127.0.0.1",
         "::" => "::1",
@@ -141,7 +143,8 @@ fn bracketed(host: &str) -> String {
     if host.contains(':') && !host.starts_with('[') { format!("[{host}]") } else { host.to_owned() }
 }
 
-/// `http://HOST:PORT`, `https://[V6]:PORT`. Sockets of the file system are none, nor is port 0, for which the kernel picks one.
+/// Parses `http://HOST:PORT` or `https://[V6]:PORT`. Rejects Unix sockets, and port 0, for which the kernel picks a
+/// port.
 fn parse(text: &str) -> Option<Url> {
     let (scheme, rest) = text.split_once("://")?;
     let tls = match scheme {
@@ -157,14 +160,14 @@ fn parse(text: &str) -> Option<Url> {
         None => host,
     };
     let plain = |c: char| c.is_ascii_alphanumeric() || "-._:%".contains(c);
-    // `:2379` without a host is all addresses.
+    // `:2379` without a host means all addresses.
     let host = if host.is_empty() { "0.0.0.0" } else { host };
     (host.chars().all(plain) && !host.starts_with('-')).then_some(())?;
     Some(Url { tls, host: host.to_owned(), port: port.parse().ok().filter(|port| *port != 0)? })
 }
 
-/// Which certificates the connection uses: the declared ones, else the member's own, or for one that is to be made those that it will
-/// have.
+/// Returns the certificates for the connection: the declared ones, otherwise the member's own. For a member that does
+/// not exist yet, these are the ones that it will have.
 pub fn materials(
     facts: Option<&MemberFacts>,
     (client, settings): (&ClientAccess, &BTreeMap<String, String>),
@@ -185,10 +188,10 @@ pub fn materials(
             Some(Pem::OnHost(path)) => Ok(Some(Material::OnHost(path.clone()))),
             Some(Pem::Inline(text)) => Ok(Some(Material::Inline(text.clone()))),
             Some(Pem::Sealed(_)) => {
-                Err("a saved plan does not hold client certificates: they come from the spec".to_owned())
+                Err("a saved plan does not contain client certificates: they come from the spec".to_owned())
             }
         };
-        // A certificate of one's own says nothing of who signed theirs.
+        // A declared client certificate does not tell which CA signed the server's certificate.
         let ca = material(&client.ca)?.or_else(own_ca);
         return Ok(Materials { ca, cert: material(&client.cert)?, key: material(&client.key)?, shown });
     }
@@ -197,13 +200,14 @@ pub fn materials(
     Ok(Materials { ca: own_ca(), cert: own(cert), key: own(key), shown })
 }
 
-/// With `--auto-tls` etcd makes a certificate at its first start, and nobody else has signed it. (server/embed/etcd.go)
+/// Returns the self-signed certificate that etcd generates at its first start with `--auto-tls` (server/embed/etcd.go).
 fn made_by_itself(facts: &MemberFacts, base: &str) -> Option<Material> {
     let is_on = facts.option("auto-tls").is_some_and(|option| matches!(option.value.as_str(), "true" | "1" | ""));
     is_on.then(|| Material::OnHost(absolute(&format!("{}/fixtures/client/cert.pem", facts.data_dir.path), base)))
 }
 
-/// Whether the member's certificate for clients is for servers alone, as many are made, and the one that it shows to its peers is not.
+/// Whether the member's client-facing certificate is for server authentication only, as is common, while its peer
+/// certificate is not.
 fn only_peers_may_ask(facts: Option<&MemberFacts>) -> bool {
     let is_server_only = |option: &str| {
         let certificate = facts?.certificates.iter().find(|certificate| certificate.option == option)?;
@@ -212,7 +216,8 @@ fn only_peers_may_ask(facts: Option<&MemberFacts>) -> bool {
     is_server_only("cert-file") == Some(true) && is_server_only("peer-cert-file") == Some(false)
 }
 
-/// The user to ask as. None of a saved plan, which holds no password: its spec is read again.
+/// Returns the login for etcd authentication. Returns `None` for a saved plan, which stores no password: its spec is
+/// read again.
 #[must_use]
 pub fn login(client: &ClientAccess) -> Option<Login> {
     let login = client.login.as_ref()?;

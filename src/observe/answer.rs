@@ -1,5 +1,5 @@
-//! What the probe's records say, typed. Numbers that are none and records that are not known are left out: what is
-//! missing is found missing later, where it is known what it means.
+//! Parses the probe's records into types. Invalid numbers and unknown records are skipped. Later code detects what is
+//! missing, because it knows what that means.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,60 +8,60 @@ use crate::observe::records::Record;
 use crate::observe::systemd;
 use crate::units::{Bytes, Minor, Sha256};
 
-/// One look at a host, as its probe told it.
+/// The parsed output of the probe on one host.
 #[derive(Debug, Clone, Default)]
 pub struct Answer {
     pub os: String,
     pub machine: String,
     pub hostname: String,
     pub systemd: bool,
-    /// Programs that the probe needs and that are not there.
+    /// Programs that the probe needs and the host lacks.
     pub lacks: Vec<String>,
-    /// Ports that somebody listens on; told only where the member does not run.
+    /// Ports that are in use. Only reported if the member is not running.
     pub listening: BTreeSet<u16>,
-    /// How the member ended, where it does not run.
+    /// How the member exited, if it is not running.
     pub ended: Option<End>,
-    /// Who holds the lock of whoever changes this member, in its own words.
+    /// The holder of the member's lock, as the holder describes itself.
     pub held_by: Option<String>,
-    /// Nothing can be staged there.
+    /// Releases cannot be staged in the store.
     pub store_read_only: bool,
     /// The probe did not run as root.
     pub unprivileged: bool,
-    /// There are more processes of that name than are looked at.
+    /// There are more processes with that name than the probe examines.
     pub more_processes: bool,
     pub unit: Option<Unit>,
     pub managed: Option<Managed>,
-    /// Name and token of members with data in the same folder, where the declared one is not there.
+    /// The name and token of other members with data in the same directory, if the declared member is absent.
     pub beside: Vec<(String, String)>,
     pub elsewhere: Elsewhere,
     pub processes: Vec<Process>,
     pub store: Option<Space>,
-    /// Of `/var/tmp`.
+    /// Free space in `/var/tmp`.
     pub scratch: Option<Space>,
-    /// Staged releases: the name of the folder, and the file's inode.
+    /// Staged releases: the directory name and the binary's inode.
     pub staged: Vec<(String, String)>,
-    /// Version and digest: what was kept of it, by the note beside it.
+    /// The version and digest of each stored binary, from the checksum file next to it.
     pub kept_as: Vec<(String, String)>,
-    /// Notes beside kept files that set options, by their paths.
+    /// Marker files next to saved settings files, with their paths.
     pub kept_settings: Vec<(String, Vec<u8>)>,
     pub data: BTreeMap<String, DataDir>,
     pub binaries: BTreeMap<String, Binary>,
-    /// By kind (`config`, `cert`, `key`, `secret`, `env`) and path.
+    /// Keyed by kind (`config`, `cert`, `key`, `secret`, `env`) and path.
     pub files: BTreeMap<(String, String), File>,
-    /// Device, inode, size and times of programs, by inode.
+    /// The fingerprint (device, inode, size and times) of each binary, keyed by inode.
     pub prints: BTreeMap<String, String>,
-    /// By inode.
+    /// Keyed by inode.
     pub digests: BTreeMap<String, Sha256>,
-    /// First line of `--version`, by inode.
+    /// The first line of `--version`, keyed by inode.
     pub versions: BTreeMap<String, String>,
-    /// Of everything below a folder.
+    /// The total size of each directory.
     pub sizes: BTreeMap<String, Bytes>,
 }
 
-/// How the process of a member ended, and what its log said then.
+/// How a member's process exited, and the last lines of its log.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct End {
-    /// `status`, `signal`, or `memory` where the kernel ended it for want of that.
+    /// `status`, `signal`, or `memory` if the OOM killer ended it.
     pub how: String,
     pub number: u32,
     pub said: Vec<u8>,
@@ -73,7 +73,8 @@ pub struct Unit {
     pub exec: Option<systemd::Exec>,
     pub variables: Vec<(String, String)>,
     pub sha256: Option<Sha256>,
-    /// Its file and its drop-ins, in the order in which systemd reads them: path and text. Not those that hold secrets.
+    /// The path and text of the unit file and its drop-ins, in the order in which systemd reads them. Files with
+    /// secrets are omitted.
     pub files: Vec<(String, Vec<u8>)>,
 }
 
@@ -82,46 +83,47 @@ pub struct Managed {
     pub home: String,
     pub args: Option<Vec<String>>,
     pub args_text: Vec<u8>,
-    /// The variables of etcd that its next start has.
+    /// The etcd environment variables for the next start.
     pub environment: Vec<(String, String)>,
-    /// The file that they stand in, where it holds nothing but these.
+    /// The text of the environment file, if it contains only those variables.
     pub environment_text: Option<Vec<u8>>,
     pub pid: Option<u32>,
 }
 
-/// In the names of cgroups that Docker, Podman and the kubelet make.
+/// Substrings of the cgroup names that Docker, Podman and the kubelet create.
 const OF_CONTAINERS: [&str; 6] = ["docker", "kubepods", "libpod", "containerd", "crio-", "nerdctl"];
 
 #[derive(Debug, Clone, Default)]
 pub struct Process {
     pub pid: u32,
     pub started: u64,
-    /// In seconds since 1970; told of a member that has a config file.
+    /// In seconds since the Unix epoch. Only reported for a member that has a config file.
     pub started_at: Option<u64>,
-    /// Of the same: inode and path of its database and of a file of its log, as it has them open.
+    /// The inode and path of the database and of a WAL file that it has open. Only reported for a member that has a
+    /// config file.
     pub open_data: Vec<(String, String)>,
     pub user: String,
     pub inode: Option<String>,
     pub exe: String,
     pub exe_replaced: bool,
-    /// It does nothing until it is told to go on.
+    /// The process is suspended until a signal continues it.
     pub suspended: bool,
-    /// By its name, or by what is in its program: what the member's unit starts may have any name.
+    /// Detected by its name or by the contents of its binary, because the member's unit may start it under any name.
     pub is_etcd: bool,
     pub cwd: String,
-    /// Name of the unit in its cgroup path.
+    /// The name of the unit in its cgroup path.
     pub unit: Option<String>,
     pub in_container: bool,
     pub argv: Vec<String>,
-    /// `None` where the account that looked may not read it.
+    /// `None` if the probing account cannot read it.
     pub environment: Option<Vec<(String, String)>>,
 }
 
 impl Process {
-    /// By its executable or by the name it was started under, or as the probe tells.
+    /// Whether this is etcd, judging by its executable, its `argv[0]` or the probe's detection.
     pub fn looks_like_etcd(&self) -> bool {
         let base = |path: &str| path.rsplit('/').next() == Some("etcd");
-        // The same program, and no member: it only passes on what clients ask.
+        // These use the same binary but are not members: they only forward client requests.
         if self.argv.get(1).is_some_and(|command| command == "gateway" || command == "grpc-proxy") {
             return false;
         }
@@ -139,52 +141,52 @@ pub struct Space {
 #[derive(Debug, Clone, Default)]
 pub struct DataDir {
     pub space: Option<Space>,
-    /// Of the folder that it is in, where that is on another file system.
+    /// Free space in the parent directory, if that is on another file system.
     pub space_beside: Option<Space>,
     pub mode: String,
     pub owner: String,
     pub has_member: bool,
     pub db: Option<Bytes>,
     pub newest_snap: Option<(Bytes, String)>,
-    /// That one holds keys of the v2 API.
+    /// The newest snapshot contains v2 keys.
     pub snap_v2_keys: bool,
-    /// Paths of that API which no listing shows.
+    /// v2 API paths that are hidden from listings.
     pub v2_hidden: Vec<String>,
-    /// Its log holds what only a cluster with a leader writes. Told of members that are down.
+    /// The WAL has entries that only a cluster with a leader writes. Only reported for members that are down.
     pub has_served: bool,
-    /// Of the files of its log, told where there is no such snapshot.
+    /// The total size of the WAL files. Only reported if there is no such snapshot.
     pub log_size: Option<Bytes>,
     pub log_begins: Option<Minor>,
-    /// The same at its end. Told of members that are down.
+    /// Like `log_begins`, for the end of the WAL. Only reported for members that are down.
     pub log_ends: Option<Minor>,
-    /// There are files of a log.
+    /// WAL files exist.
     pub has_log: bool,
-    /// Among them those of its database and of its log.
+    /// Includes the inodes of the database and the WAL files.
     pub inodes: BTreeSet<String>,
     pub rollback_points: Vec<Point>,
-    /// The note that lies beside it while data is replaced.
+    /// The marker file that exists next to the directory while its data is being replaced.
     pub replacing: Option<String>,
-    /// It was written to after that.
+    /// The data was modified after that marker file was written.
     pub ran_since: bool,
     pub not_put_in_place: bool,
     pub is_mount_point: bool,
-    /// The place of a disk that is to hold it, and is not mounted.
+    /// The mount point of a disk that should hold the directory but is not mounted.
     pub unmounted: Option<String>,
     /// Runs that have moved data aside here.
     pub set_aside: Vec<String>,
-    /// Runs whose data lies here ready to be put in place.
+    /// Runs that have staged data here, ready to be moved into place.
     pub laid_ready: Vec<String>,
-    /// Of its newest log file; asked for only where the member does not run.
+    /// The start of the newest WAL file. Only requested if the member is not running.
     pub log_head: Vec<u8>,
 }
 
-/// A folder beside a data directory that is named as a rollback point is.
+/// A directory next to a data directory that is named like a rollback point.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Point {
     pub path: String,
     pub note: Option<Vec<u8>>,
     pub changed: bool,
-    /// Of log and snapshots.
+    /// The number of WAL and snapshot files.
     pub files: Option<u64>,
 }
 
@@ -196,39 +198,39 @@ pub struct Binary {
     pub mode: String,
     pub owner: String,
     pub link_target: Option<String>,
-    /// Device, inode, size and times.
+    /// The fingerprint: device, inode, size and times.
     pub print: Option<String>,
-    /// A program, not a script.
+    /// The file is an ELF binary, not a script.
     pub elf: bool,
-    /// It is in a folder that the account that looked may not look into.
+    /// The probing account cannot access its directory.
     pub unseen: bool,
-    /// Nothing can be put into its folder.
+    /// Its directory is not writable.
     pub read_only: bool,
-    /// An `etcdctl` lies beside it.
+    /// There is an `etcdctl` next to it.
     pub with_etcdctl: bool,
-    /// The account that the member runs as, where it cannot run the file.
+    /// The member's account, if that account cannot execute the file.
     pub denied: Option<String>,
 }
 
 #[derive(Debug, Clone, Default)]
 pub struct File {
     pub missing: bool,
-    /// By the account that looked.
+    /// The probing account cannot read it.
     pub unreadable: bool,
-    /// The account that the member runs as, where it cannot read the file.
+    /// The member's account, if that account cannot read the file.
     pub denied: Option<String>,
     pub mode: String,
     pub owner: String,
-    /// When it was last written, in seconds since 1970.
+    /// The modification time, in seconds since the Unix epoch.
     pub written_at: Option<u64>,
-    /// Digest of the public key of a certificate, or of the one that belongs to a private key.
+    /// The digest of the public key of a certificate or private key.
     pub public_key: Option<Sha256>,
     pub content: Vec<u8>,
-    /// Of an environment file all of it, where nothing in it is anybody else's business.
+    /// The full text of an environment file, if it contains only etcd's variables.
     pub whole: Option<Vec<u8>>,
 }
 
-/// What the records that follow belong to.
+/// The subject that the following records belong to.
 enum Subject {
     Host,
     Process,
@@ -250,12 +252,12 @@ impl Answer {
                 answer.of_host(record);
             }
         }
-        // Of one that ends while it is looked at, the kernel has its number still, and not its words.
+        // A process that exits during the probe still has its PID, but no command line.
         answer.processes.retain(|process| !process.argv.is_empty());
         answer
     }
 
-    /// Adds what a second look has found.
+    /// Merges in the results of a second probe.
     pub fn absorb(&mut self, other: Self) {
         self.data.extend(other.data);
         self.binaries.extend(other.binaries);
@@ -274,7 +276,7 @@ impl Answer {
         self.digests.get(inode?).copied()
     }
 
-    /// Begins what the next records are about.
+    /// Starts a new subject, if the record introduces one.
     fn begin(&mut self, record: &Record) -> Option<Subject> {
         let path = record.text.clone();
         Some(match record.key.as_str() {
@@ -307,7 +309,7 @@ impl Answer {
         })
     }
 
-    /// Takes a record that belongs to the subject; says whether it did.
+    /// Applies the record if it belongs to the subject, and returns whether it did.
     fn of_subject(&mut self, subject: &Subject, record: &Record) -> bool {
         match subject {
             Subject::Host => false,
@@ -452,8 +454,8 @@ impl Process {
         true
     }
 
-    /// A service may have cgroups of its own below its unit's: the last unit on the path is the one. Where a container comes after
-    /// it, that is of the program that runs containers.
+    /// A service may have child cgroups, so the last unit on the path counts. If a container follows that unit, the
+    /// unit belongs to the container runtime.
     fn take_cgroup(&mut self, path: &str) {
         for part in path.split('/') {
             if part.ends_with(".service") {
@@ -567,7 +569,7 @@ impl File {
     }
 }
 
-/// `FREE-BLOCKS BLOCK-SIZE TYPE DEVICE`.
+/// Parses `FREE-BLOCKS BLOCK-SIZE TYPE DEVICE`.
 fn space(record: &Record) -> Option<Space> {
     let mut words = record.words();
     let blocks: u64 = words.next()?.parse().ok()?;
@@ -581,7 +583,7 @@ fn kibi(text: &str) -> Option<Bytes> {
     text.parse::<u64>().ok().map(|kibi| Bytes(kibi.saturating_mul(1024)))
 }
 
-/// An account's name, or its number where it has none.
+/// Returns an account's name, or its ID if it has no name.
 fn account(name: Option<&str>, id: Option<&str>) -> String {
     name.filter(|name| *name != "UNKNOWN").or(id).unwrap_or_default().to_owned()
 }
@@ -644,7 +646,7 @@ mod tests {
         ] {
             assert_eq!(of(container), (None, true), "{container}");
         }
-        // A host that is a container itself.
+        // A host that is itself a container.
         assert_eq!(of("/docker/5f70/system.slice/etcd.service"), (Some("etcd.service".to_owned()), false));
         assert_eq!(of("/user.slice/session-3.scope"), (None, false));
     }

@@ -1,4 +1,4 @@
-//! Certificates of members, public parts only.
+//! Reads the public parts of members' certificates.
 
 use sha2::Digest as _;
 use time::OffsetDateTime;
@@ -10,10 +10,10 @@ use crate::observe::answer::File;
 use crate::observe::inventory::CertificateFacts;
 use crate::units::Sha256;
 
-/// Most names of one certificate that are kept.
+/// The maximum number of names that are kept for one certificate.
 const MOST_NAMES: usize = 200;
 
-/// What a certificate file says; a file that cannot be read or parsed is a fact with a problem.
+/// Returns the facts of a certificate file. A read or parse failure is recorded in `problem`.
 pub fn facts(option: &str, path: &str, file: Option<&File>, now: OffsetDateTime) -> CertificateFacts {
     let mut facts = CertificateFacts {
         option: option.to_owned(),
@@ -30,10 +30,10 @@ pub fn facts(option: &str, path: &str, file: Option<&File>, now: OffsetDateTime)
         not_found_by: Vec::new(),
     };
     let result = match file {
-        None => Err("it was not looked at".to_owned()),
-        Some(file) if file.missing => Err("it is not there".to_owned()),
+        None => Err("it was not checked".to_owned()),
+        Some(file) if file.missing => Err("it does not exist".to_owned()),
         Some(file) if file.denied.is_some() => Err(denied(file)),
-        Some(file) if file.unreadable => Err("the account that quorate uses may not read it".to_owned()),
+        Some(file) if file.unreadable => Err("the account that quorate uses cannot read it".to_owned()),
         Some(file) => fill(&mut facts, &file.content, now),
     };
     facts.problem = result.err();
@@ -41,16 +41,16 @@ pub fn facts(option: &str, path: &str, file: Option<&File>, now: OffsetDateTime)
     facts
 }
 
-/// Adds what is known of the certificate's own key.
+/// Adds what is known about the certificate's private key.
 pub fn with_key(facts: &mut CertificateFacts, path: &str, certificate: Option<&File>, key: Option<&File>) {
     let Some(key) = key else { return };
     let fits = |certificate: &File| certificate.public_key.zip(key.public_key).is_none_or(|(of, its)| of == its);
     let problem = if key.missing {
-        Some(format!("its key {path} is not there"))
+        Some(format!("its key {path} does not exist"))
     } else if key.denied.is_some() {
         Some(format!("its key {path}: {}", denied(key)))
     } else if !certificate.is_none_or(fits) {
-        Some(format!("it does not fit its key {path}: the key belongs to another certificate"))
+        Some(format!("it does not match its key {path}: the key belongs to another certificate"))
     } else {
         None
     };
@@ -60,7 +60,7 @@ pub fn with_key(facts: &mut CertificateFacts, path: &str, certificate: Option<&F
     facts.sha256 = certificate.map(|certificate| digest([certificate, key]));
 }
 
-/// Certificates to check others by. One that has expired among others does no harm: one that is valid is enough.
+/// Returns the facts of a CA bundle. One valid certificate is enough, so expired ones next to it do no harm.
 pub fn authorities(option: &str, path: &str, file: Option<&File>, now: OffsetDateTime) -> CertificateFacts {
     let mut first = facts(option, path, file, now);
     if let Some(file) = file.filter(|_| first.problem.is_none() && !first.valid_now) {
@@ -75,7 +75,8 @@ pub fn authorities(option: &str, path: &str, file: Option<&File>, now: OffsetDat
 
 fn denied(file: &File) -> String {
     format!(
-        "the account {} that runs the member cannot read it (owner {}, mode {}, or a folder above it)",
+        "the account {} that runs the member cannot read it (owner {}, mode {}, or the permissions of a parent \
+         directory)",
         file.denied.as_deref().unwrap_or("?"),
         file.owner,
         file.mode
@@ -93,11 +94,12 @@ fn digest(files: [&File; 2]) -> Sha256 {
     Sha256(hash.finalize().into())
 }
 
-/// Reads the first certificate of the file: the member's own; others are its chain.
+/// Reads the first certificate in the file, which is the member's own. The others are its chain.
 fn fill(facts: &mut CertificateFacts, content: &[u8], now: OffsetDateTime) -> Result<(), String> {
-    let (_, pem) = x509_parser::pem::parse_x509_pem(content).map_err(|_| "it holds no PEM certificate".to_owned())?;
+    let (_, pem) =
+        x509_parser::pem::parse_x509_pem(content).map_err(|_| "it contains no PEM certificate".to_owned())?;
     let (_, certificate) =
-        X509Certificate::from_der(&pem.contents).map_err(|_| "it holds no X.509 certificate".to_owned())?;
+        X509Certificate::from_der(&pem.contents).map_err(|_| "it contains no X.509 certificate".to_owned())?;
     let validity = certificate.validity();
     let moment = |time: OffsetDateTime| time.format(&Rfc3339).unwrap_or_default();
     let (from, until) = (validity.not_before.to_datetime(), validity.not_after.to_datetime());
@@ -107,8 +109,9 @@ fn fill(facts: &mut CertificateFacts, content: &[u8], now: OffsetDateTime) -> Re
     facts.valid_now = from <= now && now <= until;
     let usage = certificate.extended_key_usage().ok().flatten().map(|usage| usage.value);
     facts.server_only = usage.is_some_and(|usage| usage.server_auth && !usage.client_auth && !usage.any);
-    let names =
-        certificate.subject_alternative_name().map_err(|_| "its alternative names cannot be read".to_owned())?;
+    let names = certificate
+        .subject_alternative_name()
+        .map_err(|_| "its subject alternative names cannot be read".to_owned())?;
     for name in names.iter().flat_map(|names| &names.value.general_names).take(MOST_NAMES) {
         match name {
             GeneralName::DNSName(name) => facts.dns_names.push((*name).to_owned()),
@@ -139,12 +142,12 @@ mod tests {
 
     #[test]
     fn what_is_no_certificate_is_a_problem() {
-        assert_eq!(of(b"").problem.as_deref(), Some("it holds no PEM certificate"));
+        assert_eq!(of(b"").problem.as_deref(), Some("it contains no PEM certificate"));
         let not_der = b"-----BEGIN CERTIFICATE-----\nQUJD\n-----END CERTIFICATE-----\n";
-        assert_eq!(of(not_der).problem.as_deref(), Some("it holds no X.509 certificate"));
+        assert_eq!(of(not_der).problem.as_deref(), Some("it contains no X.509 certificate"));
         let unreadable = File { unreadable: true, ..File::default() };
         let facts = facts("cert-file", "/c", Some(&unreadable), OffsetDateTime::UNIX_EPOCH);
-        assert!(facts.problem.unwrap().contains("may not read"));
+        assert!(facts.problem.unwrap().contains("cannot read"));
     }
 
     #[test]
@@ -172,9 +175,9 @@ mod tests {
         let (fits, digest) = judged(&keyed(1), &keyed(1));
         assert_eq!(fits, None);
         let (other, other_digest) = judged(&keyed(1), &keyed(2));
-        assert!(other.unwrap().contains("does not fit its key /k"));
+        assert!(other.unwrap().contains("does not match its key /k"));
         assert_ne!(digest, other_digest);
-        // Where there is no openssl on the host, that is not known.
+        // Without openssl on the host, the public key is unknown.
         assert_eq!(judged(&keyed(1), &File::default()).0, None);
         let denied = File { denied: Some("etcd".to_owned()), ..keyed(1) };
         assert!(judged(&keyed(1), &denied).0.unwrap().starts_with("its key /k: the account etcd"));

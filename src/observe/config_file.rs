@@ -1,4 +1,5 @@
-//! etcd's config file: YAML in, options out. Values keep whether they were quoted, since etcd's types depend on it.
+//! Parses etcd's YAML config file into options. Each value keeps its YAML type, because quoting changes how etcd reads
+//! it.
 
 use std::ops::Range;
 
@@ -8,15 +9,15 @@ use crate::knowledge::{Flag, FlagKind, Knowledge};
 use crate::observe::inventory::{OptionFact, OptionSource};
 use crate::units::{GoDuration, Version};
 
-/// Most entries of a config file that are read.
+/// The maximum number of entries that are read from a config file.
 const MOST_ENTRIES: usize = 2000;
-/// Deepest nesting that is followed; etcd's own goes to four.
+/// The maximum nesting depth. etcd's own options go four levels deep.
 const DEEPEST: usize = 32;
 
 /// One value of a config file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Entry {
-    /// Dots join the levels: `client-transport-security.cert-file`.
+    /// The path of the key, joined with dots: `client-transport-security.cert-file`.
     pub key: String,
     pub value: String,
     /// `string`, `int`, `float`, `bool`, `null`, `list`, `map`.
@@ -24,12 +25,12 @@ pub struct Entry {
 }
 
 impl Entry {
-    /// A key with nothing behind it: etcd keeps its default.
+    /// Whether the key has no value, in which case etcd keeps its default.
     pub fn is_null(&self) -> bool {
         self.yaml_type == "null"
     }
 
-    /// The value as it would be written on the command line.
+    /// Returns the value as it would be written on the command line.
     fn value_for(&self, flag: &Flag) -> String {
         match (flag.kind, self.yaml_type, self.value.parse()) {
             (FlagKind::Duration, "int", Ok(nanoseconds)) => GoDuration(nanoseconds).to_string(),
@@ -41,14 +42,15 @@ impl Entry {
     }
 }
 
-/// One option for each entry, with the name and value that it has on the command line. Not effective is what `version` passes over: a key
-/// without a value, one that comes again, and one that it has no use for there, such as `client-cert-auth` outside of its section.
+/// Returns one option for each entry, with its command-line name and value. An option is not effective if `version`
+/// ignores it: a key without a value, a key that is repeated later, or a key that it does not read there, such as
+/// `client-cert-auth` outside its section.
 pub fn options(entries: &[Entry], version: Option<&Version>, knowledge: &Knowledge) -> Vec<OptionFact> {
     let option = |(place, entry): (usize, &Entry)| {
         let flag = knowledge.flags().iter().find(|flag| flag.key() == entry.key);
         let is_read = match flag {
             Some(flag) => version.is_none_or(|version| flag.is_read_from_config(version)),
-            // Somebody's own build may have more options.
+            // A custom build may have additional options.
             None => knowledge.flag(&entry.key).is_none(),
         };
         OptionFact {
@@ -65,37 +67,36 @@ pub fn options(entries: &[Entry], version: Option<&Version>, knowledge: &Knowled
 pub enum ConfigFileError {
     #[error("line {line}: {problem}")]
     Syntax { line: usize, problem: String },
-    #[error("line {line}: {what} is not something that quorate reads in an etcd config file")]
+    #[error("line {line}: quorate does not support {what} in an etcd config file")]
     Unread { line: usize, what: &'static str },
-    #[error("it does not hold `key: value` lines")]
+    #[error("it does not consist of `key: value` lines")]
     NotAMap,
-    #[error("it holds more than {MOST_ENTRIES} values")]
+    #[error("it contains more than {MOST_ENTRIES} values")]
     TooMany,
 }
 
-/// Where an entry stands: its key and its value, each from its first character up to the one after its last, counted from
-/// the begin of the file.
+/// The location of an entry's key and value, as half-open ranges of characters from the start of the file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Place {
     pub key: Range<usize>,
     pub value: Range<usize>,
 }
 
-/// A key that waits for its value, and where it stands.
+/// A key that still awaits its value, and its location.
 type Key = (String, Range<usize>);
 
-/// A container that is open while events come in.
+/// A map or list that the parser has not closed yet.
 enum Open {
     Map { key: Option<Key> },
     List { items: Vec<String>, began: usize },
 }
 
-/// Reads a config file.
+/// Parses a config file.
 pub fn parse(text: &str) -> Result<Vec<Entry>, ConfigFileError> {
     Ok(parse_placed(text)?.into_iter().map(|(entry, _)| entry).collect())
 }
 
-/// The same, with where each entry stands. A mark at the begin of the file, which some editors write, is not counted.
+/// Like [`parse`], but also returns the location of each entry. A leading byte order mark is not counted.
 pub fn parse_placed(text: &str) -> Result<Vec<(Entry, Place)>, ConfigFileError> {
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     let mut reader = Reader { open: Vec::new(), entries: Vec::new() };
@@ -139,7 +140,7 @@ impl Reader {
 
     fn scalar(&mut self, text: String, yaml_type: &'static str, at: Range<usize>) -> Result<(), ConfigFileError> {
         match self.open.last_mut() {
-            // An empty file is a document with one null in it.
+            // An empty file is a document with a single null.
             None if yaml_type == "null" => Ok(()),
             None => Err(ConfigFileError::NotAMap),
             Some(Open::List { items, .. }) => {
@@ -156,7 +157,7 @@ impl Reader {
 
     fn start(&mut self, container: Open, line: usize) -> Result<(), ConfigFileError> {
         if self.open.len() == DEEPEST {
-            return Err(ConfigFileError::Unread { line, what: "such deep nesting" });
+            return Err(ConfigFileError::Unread { line, what: "nesting this deep" });
         }
         match (self.open.last(), &container) {
             (None, Open::List { .. }) => return Err(ConfigFileError::NotAMap),
@@ -179,7 +180,7 @@ impl Reader {
                 *key = None;
                 Ok(())
             }
-            // Lists and maps within lists: etcd reads none; what they hold is not an option.
+            // etcd reads no lists or maps inside lists, so their contents are not options.
             _ => Ok(()),
         }
     }

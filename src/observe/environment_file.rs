@@ -1,8 +1,8 @@
-//! The grammar of `EnvironmentFile=`, as systemd.exec(5) describes it. It is not a shell's: blanks may surround the `=`, a quote
-//! counts only at the start of a value, and `#` starts a comment only at the start of a line.
+//! The grammar of `EnvironmentFile=`, as systemd.exec(5) describes it. It differs from a shell's: blanks may surround
+//! the `=`, a quote counts only at the start of a value, and `#` starts a comment only at the start of a line.
 //!
-//! Versions of systemd differ in how they treat backslashes. The probe applies the host's version and sends the result in a form that
-//! means the same in all of them.
+//! Versions of systemd differ in how they treat backslashes. The probe applies the rules of the host's version, and
+//! sends the result in a form that means the same in all versions.
 
 use std::iter::Peekable;
 use std::ops::Range;
@@ -20,16 +20,17 @@ const LINE_ENDS: [char; 2] = ['\n', '\r'];
 pub struct Assignment {
     pub name: String,
     pub value: String,
-    /// From the name to the end of the value, in bytes.
+    /// The byte range from the name to the end of the value.
     pub at: Range<usize>,
 }
 
-/// The variables of a file as the probe sends it.
+/// Returns the variables of a file in the form that the probe sends.
 pub fn variables(text: &str) -> Vec<(String, String)> {
     assignments(text).into_iter().map(|found| (found.name, found.value.replace(LINE_BREAK, "\n"))).collect()
 }
 
-/// The assignments that systemd accepts, in order. It ignores those with an invalid name, such as `export NAME=value`.
+/// Returns the assignments that systemd accepts, in order. systemd ignores those with an invalid name, such as `export
+/// NAME=value`.
 pub fn assignments(text: &str) -> Vec<Assignment> {
     let mut found = Vec::new();
     let mut rest = text.char_indices().peekable();

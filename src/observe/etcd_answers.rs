@@ -1,4 +1,4 @@
-//! What members answer for themselves, put together. Which API a member is asked by is knowledge about its version.
+//! Queries each member's etcd and combines the responses. [`Knowledge`] decides which API to use for a version.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -11,30 +11,29 @@ use crate::observe::inventory::{Alarm, EtcdFacts, Seen, Unobserved};
 use crate::spec::model::Toggle;
 use crate::units::{Advised, Bytes, Hinted, MemberId, MemberName, Revision, Version};
 
-/// How much is asked.
+/// How much to query.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Depth {
-    /// Health and alarms: to ask may put entries into the raft log. Only those are put there that every version in the
-    /// cluster knows.
+    /// Health and alarms. These requests may append raft entries, so they are only sent if every version in the cluster
+    /// can apply those entries.
     pub health: Toggle,
-    /// Numbers of keys, whether authentication is on.
+    /// Key counts, and whether authentication is enabled.
     pub contents: Toggle,
 }
 
-/// What [`quick`] is told.
+/// Options for [`quick`].
 #[derive(Clone)]
 pub struct QuickOptions<'a> {
     pub knowledge: &'a Knowledge,
-    /// Health and alarms too: on many versions each question writes an entry into the raft log.
+    /// Whether to query health and alarms too. On many versions, each such request appends a raft entry.
     pub health: Toggle,
-    /// For all answers of one member together.
+    /// The timeout for all requests to one member together.
     pub deadline: Duration,
-    /// Versions seen before: of a member that is in it, everything is asked at once.
+    /// The last observed versions. All requests to a member that is listed here are sent at once.
     pub last_versions: &'a BTreeMap<MemberName, Version>,
 }
 
-/// Only what etcd itself answers, of all members at once. A member that is down costs the others no time beyond the
-/// deadline.
+/// Queries only etcd, on all members concurrently. A member that is down delays the result by at most the deadline.
 pub async fn quick(
     clients: &BTreeMap<MemberName, Client>,
     options: &QuickOptions<'_>,
@@ -46,7 +45,7 @@ pub async fn quick(
             Ok(Ok(facts)) => Seen::Known(facts),
             Ok(Err(Unobserved { why, .. })) => Seen::Unknown { why },
             Err(_) => {
-                Seen::Unknown { why: format!("{}: no full answer within {:?}", client.label(), options.deadline) }
+                Seen::Unknown { why: format!("{}: no complete response within {:?}", client.label(), options.deadline) }
             }
         };
         (name.clone(), seen)
@@ -64,7 +63,7 @@ pub async fn quick(
     answers
 }
 
-/// A learner tells nobody who the members are: it has the list that the voters of its cluster tell.
+/// Gives each learner the member list of a voter in its cluster, because learners do not serve that request.
 pub fn lists_of_learners<'f>(known: impl Iterator<Item = &'f mut EtcdFacts>) {
     let (learners, voters): (Vec<_>, Vec<_>) = known.partition(|facts| facts.is_learner && facts.members.is_empty());
     for learner in learners {
@@ -74,7 +73,7 @@ pub fn lists_of_learners<'f>(known: impl Iterator<Item = &'f mut EtcdFacts>) {
     }
 }
 
-/// Asks one member. With a version to expect, everything is asked at once; else its version first.
+/// Queries one member. With an expected version, all requests are sent at once. Otherwise the version is queried first.
 pub(super) async fn ask(
     client: &Client,
     expected: Option<&Version>,
@@ -85,21 +84,21 @@ pub(super) async fn ask(
         match all(client, client.version(), &knowledge.features(expected), depth, knowledge).await {
             Ok(facts) if facts.server_version.minor() == expected.minor() => return Ok(facts),
             Err(error) if error.is_unreachable() => return Err(error.into()),
-            // Nothing about the version: to ask once more would be one more failed login.
+            // This is unrelated to the version, and a retry would only be another failed login.
             Err(error @ EtcdError::Denied { .. }) => return Err(error.into()),
-            // Another version than expected: it may have to be asked in another way.
+            // The version differs from the expected one and may need a different API.
             Ok(_) | Err(_) => {}
         }
     }
     told(client, depth, knowledge).await.map_err(Unobserved::from)
 }
 
-/// By the version that it tells. A member whose cluster is so young that its version is not decided yet does not serve all
-/// calls: a full look asks again.
+/// Queries a member through the API of the version that it reports. Until a new cluster has decided its version,
+/// members do not serve all calls, so a full observation retries.
 async fn told(client: &Client, depth: Depth, knowledge: &Knowledge) -> Result<EtcdFacts, EtcdError> {
     let mut questions = match depth.contents {
         Toggle::On => CLUSTER_VERSION_QUESTIONS,
-        // Whoever waits for something asks again anyway.
+        // A caller that polls will retry anyway.
         Toggle::Off => 0,
     };
     loop {
@@ -116,7 +115,8 @@ async fn told(client: &Client, depth: Depth, knowledge: &Knowledge) -> Result<Et
     }
 }
 
-/// The version whose API it serves: a member that is ahead of its cluster does not serve what the cluster has not yet.
+/// Returns the version whose API the member serves. A member that is ahead of its cluster does not serve features that
+/// the cluster lacks.
 pub fn served_as<'v>(version: &'v VersionAnswer, knowledge: &Knowledge) -> &'v Version {
     match &version.cluster {
         Some(cluster) if knowledge.features(cluster).api() == ClientApi::V2 => cluster,
@@ -144,7 +144,7 @@ async fn all_v3(
     depth: Depth,
     knowledge: &Knowledge,
 ) -> Result<EtcdFacts, EtcdError> {
-    // What may be asked for health hangs on what the member and its cluster are now, not on what was expected.
+    // Which health requests are safe depends on the actual member and cluster versions, not on the expected one.
     let version_and_health = async {
         let version = version.await?;
         let asked = when(depth.health, async {
@@ -163,7 +163,8 @@ async fn all_v3(
         when(depth.contents, client.watch_streams()),
     );
     let ((version, mut health, mut alarms), status) = (version?, status?);
-    // A learner serves few calls. That it refuses the others says nothing of how it is; whether it follows a leader does.
+    // A learner serves few calls. Its refusal of the others says nothing about its health; what counts is whether it
+    // follows a leader.
     let refused = |error: &EtcdError| status.is_learner && error.is_for_voters();
     let members = match list {
         Err(error) if refused(&error) => Vec::new(),
@@ -226,7 +227,7 @@ async fn all_v3(
     })
 }
 
-/// Of the v2 API.
+/// The result of querying the v2 store, if it was queried.
 type Content = Option<Result<V2Content, EtcdError>>;
 
 fn others(content: &Content) -> Vec<String> {
@@ -241,8 +242,8 @@ fn keys_of(content: Content) -> Option<Result<u64, EtcdError>> {
     content.map(|content| content.map(|content| content.keys))
 }
 
-/// `/health`, where it writes nothing into the raft log that a member of the cluster may not know. Else a read through
-/// quorum says the same: that writes nothing in any version that this can be.
+/// Queries `/health`, unless that would append a raft entry that some member might not know. In that case a quorum read
+/// gives the same answer, and it appends nothing in any affected version.
 async fn health(
     client: &Client,
     version: &VersionAnswer,
@@ -265,14 +266,14 @@ async fn health(
         return client.health().await;
     }
     match client.has_quorum().await {
-        // Who may read is asked after the quorum was.
+        // etcd checks permissions only after it has confirmed the quorum.
         Ok(_) | Err(EtcdError::Denied { .. }) => Ok(Health::Healthy),
         Err(EtcdError::Refused { said, .. }) => Ok(Health::Unhealthy { said }),
         Err(error) => Err(error),
     }
 }
 
-/// `None` where a member of the cluster may not know what the question writes into the raft log.
+/// Returns the alarms, or `None` if the request would append a raft entry that some member might not know.
 async fn alarms(
     client: &Client,
     version: &VersionAnswer,
@@ -292,7 +293,7 @@ async fn alarms(
     Some(client.alarms().await)
 }
 
-/// What a member says to such calls in the moments before it has heard of a cluster version.
+/// A member's response to such calls before it has learned the cluster version.
 const NOT_CAPABLE: &str = "not capable";
 
 async fn all_v2(
@@ -341,22 +342,22 @@ async fn all_v2(
     })
 }
 
-/// How long a read through quorum may take before `/health` is asked after all. etcd answers in a few milliseconds.
+/// How long a quorum read may take before `/health` is queried instead. etcd normally responds in a few milliseconds.
 const QUORUM_READ_PATIENCE: Duration = Duration::from_millis(250);
-/// How often a full look then asks for `/health`. It says no where the raft index stood still for 750 ms, as it does while
-/// such a member writes a raft snapshot (etcd 2.1, `etcdhttp/client.go`, `healthHandler`).
+/// How many times a full observation then queries `/health`. It reports unhealthy if the raft index stalls for 750 ms,
+/// which happens while such a member writes a raft snapshot (etcd 2.1, `etcdhttp/client.go`, `healthHandler`).
 const HEALTH_QUESTIONS: u32 = 3;
 
-/// The health of a member whose `/health` waits for the raft log to grow (`health-waits-for-log`): 250 to 750 ms. A read
-/// through quorum makes it grow, and has been through the log when it is answered; only where there is no answer to that,
-/// `/health` has to say what is wrong.
+/// Checks the health of a member whose `/health` waits for the raft log to grow (`health-waits-for-log`), which takes
+/// 250 to 750 ms. A quorum read goes through the log, so its success proves the same. `/health` is only queried for the
+/// cause if that read fails.
 async fn health_by_log(client: &Client, depth: Depth) -> Result<Health, EtcdError> {
     if let Ok(Ok(())) = tokio::time::timeout(QUORUM_READ_PATIENCE, client.v2_ask_quorum()).await {
         return Ok(Health::Healthy);
     }
     let questions = match depth.contents {
         Toggle::On => HEALTH_QUESTIONS,
-        // Whoever waits for something asks again anyway.
+        // A caller that polls will retry anyway.
         Toggle::Off => 1,
     };
     let mut health = client.health().await;
@@ -376,7 +377,7 @@ async fn auth_state(client: &Client, features: &Features) -> Result<AuthState, E
     }
 }
 
-/// What was not let through, where that is what an answer says.
+/// Returns the error message if the request was denied.
 fn denial<T>(answer: &Option<Result<T, EtcdError>>) -> Option<Advised> {
     match answer {
         Some(Err(error @ EtcdError::Denied { .. })) => Some(error.advised()),
@@ -391,7 +392,8 @@ async fn when<T>(wanted: Toggle, asking: impl Future<Output = T>) -> Option<T> {
     }
 }
 
-/// Why a member does not count as healthy. What cannot be read is one of the reasons: it must not look like nothing.
+/// The reasons why a member does not count as healthy. A failed read is one of them, so that it is not mistaken for an
+/// empty result.
 #[derive(Default)]
 struct Troubles(Vec<String>);
 
@@ -414,8 +416,8 @@ impl Troubles {
         }
     }
 
-    /// How many keys there are says nothing of a member's health: that we may not count them is told by itself. Its health and
-    /// its alarms have to be known.
+    /// Like [`Self::or_note`], but ignores a denial, which is reported separately. Key counts say nothing about a
+    /// member's health, unlike its health check and alarms, which must be known.
     fn counted<T>(&mut self, what: &str, answer: Option<Result<T, EtcdError>>) -> Option<T> {
         match answer {
             Some(Err(EtcdError::Denied { .. })) => None,
@@ -435,12 +437,12 @@ impl Troubles {
     }
 }
 
-/// What to do about it stands elsewhere.
+/// Returns the error's message without its hints, which are shown elsewhere.
 fn seen(error: &EtcdError) -> String {
     error.advised().seen
 }
 
-/// A status lists alarms among its complaints (3.4+): `memberID:10276657743932975437 alarm:NOSPACE `.
+/// Parses an alarm from the errors in a status response (3.4+): `memberID:10276657743932975437 alarm:NOSPACE `.
 fn alarm_of_complaint(said: &str) -> Option<Alarm> {
     let mut member = None;
     let mut kind = None;
@@ -454,10 +456,10 @@ fn alarm_of_complaint(said: &str) -> Option<Alarm> {
     Some(Alarm { member: member?, kind: kind? })
 }
 
-/// Asks all members that can for `HashKV` at the lowest revision seen, all at once.
+/// Requests `HashKV` at the lowest observed revision, concurrently from all members that support it.
 pub async fn compare_hashes(members: Vec<(&Client, &mut EtcdFacts)>, knowledge: &Knowledge) {
     let Some(revision) = members.iter().filter_map(|(_, facts)| facts.revision).min() else { return };
-    // A revision of zero would ask for each member's own latest.
+    // Revision zero would mean each member's own latest revision.
     if revision == Revision(0) {
         return;
     }
@@ -465,13 +467,13 @@ pub async fn compare_hashes(members: Vec<(&Client, &mut EtcdFacts)>, knowledge: 
     join_all(each.map(async |(client, facts)| facts.hash_kv = client.hash_kv(revision).await.ok())).await;
 }
 
-/// How often members that tell different cluster versions, or none yet, are asked again, and how long apart. Where it has
-/// just been decided, or has just moved, each member tells of it when it applies that entry: a moment after the others.
+/// The number of retries, and the pause between them, while members report different cluster versions or none. Each
+/// member reports a new cluster version when it applies that entry, so they briefly disagree after a change.
 const CLUSTER_VERSION_QUESTIONS: u32 = 20;
 const CLUSTER_VERSION_PAUSE: Duration = Duration::from_millis(150);
 
-/// Asks again until all members that answer tell the same cluster version. Where they do not within the bound, the facts
-/// say what each told last.
+/// Polls until all responding members report the same cluster version. If they never agree, the facts keep each
+/// member's last response.
 pub async fn settle_cluster_version(mut members: Vec<(&Client, &mut EtcdFacts)>, knowledge: &Knowledge) {
     if held_back(members.iter_mut().map(|(_, facts)| &mut **facts), knowledge) {
         return;
@@ -479,8 +481,8 @@ pub async fn settle_cluster_version(mut members: Vec<(&Client, &mut EtcdFacts)>,
     settle_with(members, CLUSTER_VERSION_PAUSE).await;
 }
 
-/// 2.0 knows of no cluster version, and newer members decide none as long as one of it is among them: the cluster is at the
-/// minor of that one. False where there is none.
+/// Sets the cluster version if a member runs 2.0, and returns whether one does. 2.0 has no cluster version, and newer
+/// members decide none while it is present, so the cluster is at that member's minor version.
 fn held_back<'f>(members: impl Iterator<Item = &'f mut EtcdFacts>, knowledge: &Knowledge) -> bool {
     let mut members: Vec<&mut EtcdFacts> = members.collect();
     let versions = members.iter().map(|facts| &facts.server_version);
@@ -521,7 +523,7 @@ mod tests {
     use crate::etcd::testing;
     use crate::plan::tests::builders::healthy;
 
-    /// A gate that may not see health or alarms does not hold; that keys may not be counted says nothing of the member.
+    /// A gate must not pass if health or alarms are denied. A denied key count says nothing about the member.
     #[test]
     fn what_may_not_be_asked_is_no_sign_of_health() {
         let denied = || EtcdError::Denied {
@@ -542,7 +544,8 @@ mod tests {
         assert_eq!(told(&|troubles| assert!(troubles.counted::<()>("its keys", Some(Err(denied()))).is_none())), None);
     }
 
-    /// A member that gives one answer after the other, and the last one from then on; and how often it was asked.
+    /// Mocks a member that returns the responses in order and then repeats the last one. Also returns a request
+    /// counter.
     async fn answering(answers: Vec<(&'static str, String)>) -> (Client, Arc<AtomicUsize>) {
         let asked = Arc::new(AtomicUsize::new(0));
         let counted = Arc::clone(&asked);
@@ -563,8 +566,8 @@ mod tests {
         (testing::client(port, None, Duration::from_secs(5)), asked)
     }
 
-    /// What [`health_by_log`] makes of a member that answers no read through quorum, and then says no so many times; and how
-    /// often that asked.
+    /// Runs [`health_by_log`] on a member that fails the quorum read and then reports unhealthy the given number of
+    /// times. Also returns the number of requests.
     async fn health_after(noes: usize, contents: Toggle) -> (Health, usize) {
         let verdict = |status, verdict| (status, format!("{{\"health\": \"{verdict}\"}}"));
         let late = r#"{"errorCode": 300, "message": "Raft Internal Error", "cause": "etcdserver: request timed out"}"#;
@@ -580,13 +583,13 @@ mod tests {
         (health, asked.load(Ordering::Relaxed))
     }
 
-    /// What is known of three members that tell these cluster versions one after the other, and how often each was asked.
+    /// Returns the settled cluster version and the request count for three members that report these versions in order.
     async fn settled(told: [&[&str]; 3]) -> Vec<(Option<String>, usize)> {
         let mut members = Vec::new();
         for ((versions, view), number) in told.iter().zip(healthy("3.1.20").inventory.members).zip(1..) {
             let answer = |version| ("200 OK", format!(r#"{{"etcdserver": "3.1.20", "etcdcluster": "{version}"}}"#));
             let (client, asked) = answering(versions.iter().map(answer).collect()).await;
-            let Seen::Known(mut facts) = view.etcd else { panic!("m{number} does not answer") };
+            let Seen::Known(mut facts) = view.etcd else { panic!("m{number} is unresponsive") };
             facts.cluster_version = client.version().await.unwrap().cluster;
             members.push((client, facts, asked));
         }
@@ -615,7 +618,7 @@ mod tests {
         let mut members = Vec::new();
         for view in healthy("2.1.3").runs("m2", "2.0.13").inventory.members {
             let (client, asked) = answering(Vec::new()).await;
-            let Seen::Known(facts) = view.etcd else { panic!("{} does not answer", view.name) };
+            let Seen::Known(facts) = view.etcd else { panic!("{} is unresponsive", view.name) };
             members.push((client, EtcdFacts { cluster_version: None, ..facts }, asked));
         }
         let each = members.iter_mut().map(|(client, facts, _)| (&*client, facts));

@@ -1,4 +1,4 @@
-//! The facts of a host, put together from the probe's answer and the member found in it. Pure functions.
+//! Builds the facts of a host from the probe's output and the member found in it. No I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,7 +21,7 @@ use crate::observe::text;
 use crate::observe::wal;
 use crate::units::{Bytes, ClusterId, MemberId, MemberName, RaftIndex, Sha256, Version, absolute};
 
-/// Puts together what was seen of the host.
+/// Builds the facts of one host.
 pub fn host_facts(answer: &Answer, setup: &Setup, declared: &Declared<'_>, now: OffsetDateTime) -> HostFacts {
     let mut notes = setup.notes.clone();
     let facts = match member_facts(answer, setup, declared, now) {
@@ -83,23 +83,23 @@ pub fn host_facts(answer: &Answer, setup: &Setup, declared: &Declared<'_>, now: 
     host
 }
 
-/// Signals of which everybody knows who sends them.
+/// The signals that ask a process to stop: SIGHUP, SIGINT and SIGTERM.
 const TERMINATED: [u32; 3] = [1, 2, 15];
 const KILLED: u32 = 9;
 
 fn ended(end: &End) -> String {
     let number = end.number;
     let how = match end.how.as_str() {
-        "unknown" if end.said.is_empty() => "how it ended was not written down".to_owned(),
-        "unknown" => "it ended".to_owned(),
-        "memory" => "the kernel ended it: there was no memory left".to_owned(),
-        "signal" if TERMINATED.contains(&number) => "it was told to stop".to_owned(),
-        "signal" if number == KILLED => "it was killed (signal 9), by somebody or for want of memory".to_owned(),
-        "signal" => format!("it ended by signal {number}"),
-        _ if number == 0 => "it ended by itself, with exit status 0".to_owned(),
-        _ => format!("it ended by itself, with exit status {number}"),
+        "unknown" if end.said.is_empty() => "its exit status was not recorded".to_owned(),
+        "unknown" => "it exited".to_owned(),
+        "memory" => "the kernel killed it: out of memory".to_owned(),
+        "signal" if TERMINATED.contains(&number) => "it was asked to stop".to_owned(),
+        "signal" if number == KILLED => "it was killed (signal 9), by another process or the OOM killer".to_owned(),
+        "signal" => format!("it was terminated by signal {number}"),
+        _ if number == 0 => "it exited with status 0".to_owned(),
+        _ => format!("it exited with status {number}"),
     };
-    if end.said.is_empty() { how } else { format!("{how}, after it had logged: {}", text::shown(&end.said)) }
+    if end.said.is_empty() { how } else { format!("{how}, after logging: {}", text::shown(&end.said)) }
 }
 
 fn listed(answer: &Answer, process: &Process, member: Option<u32>, knowledge: &Knowledge) -> Option<EtcdProcess> {
@@ -156,7 +156,7 @@ fn member_facts(
     };
     let data_dir = resolved.data_dir(&setup.base);
     let Some(data) = answer.data.get(&data_dir) else {
-        return Some(Err(format!("the data directory {data_dir:?} could not be looked at")));
+        return Some(Err(format!("the data directory {data_dir:?} could not be inspected")));
     };
     let mut data = data_dir_facts(answer, &data_dir, data);
     if let Some(wal) = resolved.value("wal-dir").map(|path| absolute(path, &setup.base)) {
@@ -198,7 +198,8 @@ fn member_facts(
     }))
 }
 
-/// What the next start reads its options from. A file that is no text sets none that could be changed.
+/// Returns the files that the next start reads its options from. Files that are not text are skipped, because they
+/// cannot be edited.
 fn settings_files(answer: &Answer, setup: &Setup, declared: &Declared<'_>) -> Vec<SettingsFile> {
     let mut files = observer(declared.runtime).settings_files(answer, setup);
     let sources = setup.next.as_ref().or(setup.sources.as_ref());
@@ -210,7 +211,7 @@ fn settings_files(answer: &Answer, setup: &Setup, declared: &Declared<'_>) -> Ve
     files
 }
 
-/// A copy of the WAL directory has the same ending as that of the data directory.
+/// Adds the WAL copy to each rollback point. It has the same suffix as the copy of the data directory.
 fn find_wal_copies(data: &mut DataDirFacts, wal: &str, answer: &Answer) {
     let copies = answer.data.get(wal).map(|wal| wal.rollback_points.as_slice()).unwrap_or_default();
     for point in &mut data.rollback_points {
@@ -264,7 +265,7 @@ fn binary_facts(answer: &Answer, path: &str) -> BinaryFacts {
         size: binary.size,
         owner: binary.owner,
         mode: binary.mode,
-        // Of a process that this account may not look at, behind a script, not even the path is known.
+        // If a script starts a process that this account cannot inspect, even the path is unknown.
         unseen: binary.unseen || path.is_empty(),
         free: binary.space.as_ref().map(|space| space.free),
         device: binary.space.and_then(|space| space.device),
@@ -316,7 +317,8 @@ fn data_dir_facts(answer: &Answer, path: &str, data: &DataDir) -> DataDirFacts {
     }
 }
 
-/// Every path of the v2 API that ends in a hidden name: what is below one is listed with it, but for what is hidden once more.
+/// Returns every v2 path that ends in a hidden name. Listing such a path shows everything below it, except for nested
+/// hidden names.
 pub(super) fn hidden_paths(found: &[String]) -> Vec<String> {
     let mut paths = BTreeSet::new();
     for path in found.iter().filter(|path| path.starts_with('/')) {
@@ -327,7 +329,7 @@ pub(super) fn hidden_paths(found: &[String]) -> Vec<String> {
     paths.into_iter().collect()
 }
 
-/// The note beside a rollback point, as far as it matters here.
+/// The fields of a rollback point's marker file that are needed here.
 #[derive(serde::Deserialize)]
 struct PointNote {
     format: u32,
@@ -343,13 +345,13 @@ struct PointNote {
     #[serde(default)]
     peer_urls: Vec<String>,
     given_up: Option<String>,
-    /// Of log and snapshots, both folders together.
+    /// The total number of WAL and snapshot files.
     files: Option<u64>,
 }
 
 const POINT_FORMAT: u32 = 1;
 
-/// A folder without a note that can be read is no point: what it is a copy of is not known.
+/// Returns `None` for a directory without a readable marker file, because it is unknown what it is a copy of.
 fn rollback_point(point: &Point) -> Option<RollbackPointFacts> {
     let note: PointNote = serde_json::from_slice(point.note.as_ref()?).ok()?;
     (note.format == POINT_FORMAT).then(|| RollbackPointFacts {
@@ -371,12 +373,12 @@ fn rollback_point(point: &Point) -> Option<RollbackPointFacts> {
     })
 }
 
-/// `0000000000000002-000000000000abcd.snap`: term and index.
+/// Parses a name such as `0000000000000002-000000000000abcd.snap`, which holds the term and the index.
 fn snap_file(size: Bytes, name: &str, v2_keys: bool) -> Option<SnapFile> {
     Some(SnapFile { size, index: RaftIndex::of_snap_file(name)?, v2_keys })
 }
 
-/// As releases name architectures.
+/// Returns the architecture as etcd releases name it.
 fn arch(machine: &str) -> String {
     match machine {
         "x86_64" => "amd64",

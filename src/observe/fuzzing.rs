@@ -1,4 +1,4 @@
-//! Doors for [`crate::fuzzing`]: what hosts tell of members, and the texts that members are set up by.
+//! Entry points for [`crate::fuzzing`]: the probe's output, and the files that configure members.
 
 use std::collections::BTreeMap;
 
@@ -21,7 +21,7 @@ use crate::units::is_secret;
 const NOW: OffsetDateTime = datetime!(2026-11-21 12:00 UTC);
 pub const NONCE: &str = "n";
 
-/// What a probe printed: read as at a first look, and then as if a second one had added the same.
+/// Parses a probe's output, and then merges the same output again as if it came from a second probe.
 pub fn host(
     output: &[u8],
     member: &Member,
@@ -35,7 +35,7 @@ pub fn host(
         let setup = member::find(&answer, &declared);
         let seen = facts::host_facts(&answer, &setup, &declared, NOW);
         for (_, path) in member::missing(&answer, &setup, &declared) {
-            // It becomes an argument of the second look.
+            // The path becomes an argument of the second probe.
             assert!(path.starts_with('/') && !path.contains('\n'), "{path:?}");
         }
         let target = access::target(seen.member.as_ref(), "http://127.0.0.1:2379", member, knowledge);
@@ -47,7 +47,7 @@ pub fn host(
     Ok(facts::host_facts(&answer, &setup, &declared, NOW))
 }
 
-/// A WAL file, read in two pieces.
+/// Scans a WAL file in two chunks.
 pub fn wal(bytes: &[u8]) {
     let mut scan = Scan::after(None);
     let (first, second) = bytes.split_at(bytes.len() / 2);
@@ -57,7 +57,7 @@ pub fn wal(bytes: &[u8]) {
     assert!(scan.pending() <= bytes.len());
 }
 
-/// etcd's config file.
+/// Parses an etcd config file.
 pub fn config(text: &str) {
     match config_file::parse(text) {
         Ok(entries) => {
@@ -75,7 +75,7 @@ fn judge(options: &[OptionFact]) {
     }
 }
 
-/// What systemd says of a unit: its properties, its command, its variables, an environment file.
+/// Parses what systemd reports about a unit: its properties, command and variables, and an environment file.
 pub fn unit([properties, exec, variables, file]: [&str; 4]) {
     let properties = systemd::Properties::parse(properties);
     let (facts, files) = (properties.facts(None), properties.environment_files());
@@ -86,14 +86,14 @@ pub fn unit([properties, exec, variables, file]: [&str; 4]) {
         super::environment_file::variables(file),
     ]);
     for (place, (name, _)) in environment.iter().enumerate() {
-        assert!(!environment[..place].iter().any(|(other, _)| other == name), "{name:?} twice");
+        assert!(!environment[..place].iter().any(|(other, _)| other == name), "{name:?} occurs twice");
     }
     for exec in [properties.exec_start(), systemd::exec_of_busctl(exec)].into_iter().flatten() {
         command_line(&systemd::expanded(&exec.args, &environment), &environment);
     }
 }
 
-/// A command line and an environment.
+/// Parses a command line and an environment.
 pub fn command_line(args: &[String], environment: &[(String, String)]) {
     let knowledge = &crate::plan::testing::KNOWLEDGE;
     let sources = Sources { args: args.to_vec(), environment: environment.to_vec() };
@@ -105,7 +105,7 @@ pub fn command_line(args: &[String], environment: &[(String, String)]) {
     assert!(sources.same_as(&sources));
 }
 
-/// A file with certificates, PEM.
+/// Parses a PEM certificate file.
 pub fn certificate(content: &[u8]) {
     let file = File { content: content.to_vec(), ..File::default() };
     let mut facts = certificates::facts("cert-file", "/c", Some(&file), NOW);

@@ -1,4 +1,4 @@
-//! What was seen of a cluster, and what could not be seen. Plain data: the planner's view of the world.
+//! What was observed of a cluster, and what could not be. This plain data is the planner's view of the world.
 
 mod data_dir;
 mod failure;
@@ -20,7 +20,7 @@ use crate::units::{
     Bytes, ClusterId, ClusterName, MemberId, MemberName, Minor, RaftIndex, RaftTerm, Revision, Sha256, Version,
 };
 
-/// Something that may not have been visible. The reason is a sentence for a person.
+/// A value that was observed, or a human-readable reason why it is unknown.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Seen<T> {
@@ -28,17 +28,17 @@ pub enum Seen<T> {
     Unknown { why: String },
 }
 
-/// How the reason begins why a member's answers are not known, where it was not asked at all.
-pub const NOT_ASKED: &str = "etcd was not asked: ";
+/// The prefix of the reason if the member was not queried at all.
+pub const NOT_ASKED: &str = "etcd was not queried: ";
 
-/// How it begins where the member did not let us in: what it said, and what to do, follows.
-pub const NOT_LET_IN: &str = "it does not let us in: ";
+/// The prefix of the reason if the member denied access. The member's response and a hint follow.
+pub const NOT_LET_IN: &str = "access denied: ";
 
-/// Part of the reason why a member was not asked, where a file that is needed for it was not found.
-pub const NOT_THERE: &str = "is not there, or is no file";
+/// Part of the reason why a member was not queried, if a required file was not found.
+pub const NOT_THERE: &str = "does not exist or is not a file";
 
-/// Whether a member was asked and kept silent, by the reason why its answers are not known. Else we could not ask it, or it did not
-/// let us in: it may serve others well.
+/// Whether the reason means that the member was queried and did not respond. Otherwise it could not be queried or
+/// denied access, and it may still be serving other clients.
 #[doc(hidden)]
 #[deprecated(note = "use `MemberView::failure`")]
 #[must_use]
@@ -62,20 +62,20 @@ impl<T> Seen<T> {
     }
 }
 
-/// One look at a declared cluster.
+/// One observation of a declared cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Inventory {
     pub cluster: ClusterName,
-    /// When the look was taken, RFC 3339 in UTC; for people. No decision rests on it.
+    /// The time of the observation, as RFC 3339 in UTC. For display only: no decision depends on it.
     pub taken_at: String,
-    /// One for each declared member, in the order of the spec.
+    /// One entry for each declared member, in the order of the spec.
     pub members: Vec<MemberView>,
-    /// Of the machine that quorate runs on. Empty where nobody asked.
+    /// Directories on the controller. Empty if they were not checked.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub places_here: Vec<PlaceHere>,
 }
 
-/// A folder on the machine that quorate runs on, and the room there.
+/// A directory on the controller, and its free space.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PlaceHere {
     pub holds: Holds,
@@ -84,12 +84,12 @@ pub struct PlaceHere {
     pub device: Device,
 }
 
-/// What is put there.
+/// What a directory on the controller is used for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Holds {
     Backups,
-    /// What is restored of a backup, to prove it.
+    /// Test restores that verify a backup.
     Trials,
 }
 
@@ -99,14 +99,14 @@ impl Inventory {
     }
 }
 
-/// A declared member and its host, as seen.
+/// The observed state of a declared member and its host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MemberView {
     pub name: MemberName,
-    /// How the host is called in messages: `root@10.0.0.1`, `local`.
+    /// The host's name in messages: `root@10.0.0.1`, `local`.
     pub host_label: String,
     pub host: Seen<HostFacts>,
-    /// What etcd itself answers; `Unknown` when it does not run or does not answer.
+    /// What etcd itself reports. `Unknown` if it is not running or does not respond.
     pub etcd: Seen<EtcdFacts>,
     /// Why `etcd` is unknown, if it is. Not stored.
     #[serde(skip)]
@@ -121,12 +121,12 @@ impl MemberView {
     }
 }
 
-/// The number of the device that a file system is on: places with the same one, on one host, share its space.
+/// The device number of a file system. Paths with the same number on one host share its space.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Device(pub u64);
 
-/// A file system, and what is free on it.
+/// A file system and its free space.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Room {
     pub free: Bytes,
@@ -136,79 +136,79 @@ pub struct Room {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HostFacts {
     pub hostname: String,
-    /// As releases name it: `amd64`, `arm64`, `ppc64le`, `s390x`; else what `uname -m` says.
+    /// The architecture as etcd releases name it (`amd64`, `arm64`, `ppc64le`, `s390x`), otherwise the output of `uname
+    /// -m`.
     pub arch: String,
     pub os: String,
     /// Whether systemd is the init system of the host.
     pub systemd: bool,
-    /// Every process on the host that looks like etcd, the declared one or not.
+    /// Every process on the host that looks like etcd, whether or not it is the declared member.
     pub processes: Vec<EtcdProcess>,
-    /// The unit of the spec (systemd runtime).
+    /// The unit that the spec names (systemd runtime).
     pub unit: Option<UnitFacts>,
-    /// What the `process` runtime keeps for this member, when it is there.
+    /// The `process` runtime's files for this member, if they exist.
     pub managed: Option<ManagedProcess>,
-    /// Members that have data in the folder of the `process` runtime, where the declared one is not there: their names, and the tokens of
-    /// their clusters.
+    /// The names and cluster tokens of other members with data in the `process` runtime's directory, if the declared
+    /// member is absent.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub beside: Vec<(String, String)>,
-    /// The member's own: configuration, binary, data. `None` when nothing on the host looks like the declared member.
+    /// The member's configuration, binary and data. `None` if nothing on the host looks like the declared member.
     pub member: Option<MemberFacts>,
-    /// Free space where staged and kept binaries go (`/usr/local/lib/quorate`, or the process runtime's folder).
+    /// Free space for staged and saved binaries (in `/usr/local/lib/quorate`, or the process runtime's directory).
     pub store_free: Option<Bytes>,
-    /// Nothing can be written there by the account that looked: CoreOS and Flatcar have a /usr that is read-only.
+    /// The probing account cannot write to the release store. CoreOS and Flatcar have a read-only /usr.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub store_read_only: bool,
     /// Quorate's commands do not run as root on this host. Not stored.
     #[serde(skip)]
     pub unprivileged: bool,
     pub store_device: Option<Device>,
-    /// Free space in `/var/tmp`, where a v2 backup is made before it is pulled.
+    /// Free space in `/var/tmp`, where a v2 backup is created before it is downloaded.
     pub scratch_free: Option<Bytes>,
     pub scratch_device: Option<Device>,
-    /// Releases that quorate has put on this host before, with the digests of their `etcd`.
+    /// Releases that quorate has staged on this host, with the digests of their `etcd` binaries.
     pub staged: BTreeMap<Version, Sha256>,
-    /// What those had that were kept for the way back, by the note beside each: `VERSION/etcd.sha256`.
+    /// The recorded digests of the binaries saved for rollback, from `VERSION/etcd.sha256`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub kept_as: BTreeMap<Version, Sha256>,
-    /// Files that set options, as they were before quorate changed them: the notes beside what is kept.
+    /// Settings files as they were before quorate changed them, from the marker files next to the saved copies.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub kept_settings: Vec<KeptSettings>,
-    /// The folder where the member's data is declared (or would go by default), when `member` is `None`: something
-    /// may be left in it.
+    /// The declared or default data directory, if `member` is `None`. It may contain leftover data.
     pub data_without_member: Option<DataDirFacts>,
-    /// What is where the `etcd` of a new member would go, when `member` is `None`.
+    /// The file at the path where a new member's `etcd` would be installed, if `member` is `None`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub binary_without_member: Option<BinaryFacts>,
-    /// The certificates that a new member would have by the spec, when `member` is `None`.
+    /// The certificates that the spec gives a new member, if `member` is `None`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub certificates_without_member: Vec<CertificateFacts>,
-    /// What looks like a member elsewhere, where neither the declared member nor its unit is there.
+    /// Signs of a member in other locations, if neither the declared member nor its unit exists.
     #[serde(default, skip_serializing_if = "Elsewhere::is_empty")]
     pub elsewhere: Elsewhere,
-    /// The certificate by which this member is asked, where the spec names one.
+    /// The client certificate for connecting to this member, if the spec names one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub client_certificate: Option<CertificateFacts>,
-    /// Ports that somebody listens on, where the member does not run.
+    /// Ports that are in use, if the member is not running.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub listening: BTreeSet<u16>,
-    /// How the member's process ended and what it logged then, for a person, where it does not run. Of this look alone.
+    /// How the member's process exited and what it last logged, for display, if it is not running. Not stored.
     #[serde(skip)]
     pub ended: Option<String>,
-    /// Who changes this member right now: the record of the lock on its host. Of this look alone.
+    /// The record of the host lock, which identifies the run that is changing this member. Not stored.
     #[serde(skip)]
     pub held_by: Option<String>,
-    /// Sentences for a person: what could not be seen of this host, and why.
+    /// Human-readable notes on what could not be observed on this host, and why.
     pub notes: Vec<String>,
 }
 
-/// What looks like a member, though not like the declared one. A quick look: it does not go deep, and not into network file systems.
+/// Signs of a member other than the declared one. The search is shallow and skips network file systems.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Elsewhere {
-    /// Files of units that start an etcd.
+    /// Unit files that start an etcd.
     pub units: Vec<String>,
-    /// Data directories with a member in them.
+    /// Data directories that contain a member.
     pub data: Vec<String>,
-    /// There was no time for all folders.
+    /// The search timed out before it covered all directories.
     #[serde(default)]
     pub unfinished: bool,
 }
@@ -224,42 +224,42 @@ impl Elsewhere {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EtcdProcess {
     pub pid: u32,
-    /// Start time in clock ticks since boot: with the pid, tells one process from the next.
+    /// The start time in clock ticks since boot. Together with the PID, it identifies the process.
     pub started: u64,
-    /// Resolved path of what it runs.
+    /// The resolved path of its executable.
     pub exe: String,
-    /// The file it was started from is no longer at that path (replaced or deleted since).
+    /// The executable was replaced or deleted after the process started.
     pub exe_replaced: bool,
-    /// It was stopped by a signal, and does nothing until another one lets it go on.
+    /// The process was stopped by a signal, and does nothing until another signal continues it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub suspended: bool,
-    /// Digest of what it really runs. Only of the declared member's process (and what its unit holds besides): other
-    /// processes are nobody's business here, and digests take time.
+    /// The digest of the running executable. Only computed for the declared member and other processes in its unit,
+    /// because the rest are irrelevant and hashing takes time.
     pub exe_sha256: Option<Sha256>,
     /// The systemd unit its cgroup belongs to, if any.
     pub unit: Option<String>,
-    /// It runs in a container, by its cgroup: systemd stops and starts another one than it.
+    /// Its cgroup shows that it runs in a container, so systemd stops and starts a different process.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub in_container: bool,
     pub user: String,
     pub data_dir: Option<String>,
-    /// Its `--name`, where an argument or variable says it.
+    /// Its `--name`, if an argument or environment variable sets it.
     pub name: Option<String>,
-    /// Its `--listen-client-urls`, as they are written there.
+    /// Its `--listen-client-urls`, verbatim.
     #[serde(default)]
     pub listen_client_urls: Option<String>,
     pub is_declared_member: bool,
 }
 
 impl EtcdProcess {
-    /// What it belongs to, for a person.
+    /// Returns what the process belongs to, for display.
     #[must_use]
     pub fn owner(&self) -> &str {
         if self.in_container { "a container" } else { self.unit.as_deref().unwrap_or("no unit") }
     }
 }
 
-/// A systemd unit, by `systemctl show`.
+/// A systemd unit, as `systemctl show` reports it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct UnitFacts {
     pub name: String,
@@ -278,18 +278,18 @@ pub struct UnitFacts {
     pub fragment_path: Option<String>,
     pub drop_ins: Vec<String>,
     pub timeout_stop_us: Option<u64>,
-    /// Services that systemd stops with it, for they require it or are part of it.
+    /// Services that systemd stops together with this unit, because they require it or are part of it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub takes_along: Vec<String>,
-    /// Digest of the unit file and all its drop-ins, in order.
+    /// The digest of the unit file and all its drop-ins, in order.
     pub sha256: Option<Sha256>,
 }
 
-/// A member of the `process` runtime: its folder on the host.
+/// A member of the `process` runtime, and its directory on the host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ManagedProcess {
     pub dir: String,
-    /// From the pid file, when that process is alive and is this member's.
+    /// The PID from the PID file, if that process is alive and belongs to this member.
     pub pid: Option<u32>,
     pub args: Vec<String>,
 }
@@ -297,47 +297,46 @@ pub struct ManagedProcess {
 /// The declared member on its host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MemberFacts {
-    /// The file that is started, as the unit or the running process names it.
+    /// The executable, as the unit or the running process names it.
     pub binary: BinaryFacts,
     pub options: Vec<OptionFact>,
-    /// Path of the config file, if the member uses one.
+    /// The path of the config file, if the member uses one.
     pub config_file: Option<String>,
-    /// The member's own arguments, without the program: what a new binary's flag parser must accept.
+    /// The member's arguments, without the program name. A new binary's flag parser must accept them.
     pub args: Vec<String>,
-    /// Digest over the arguments, environment and config file: what `settings` a plan was made for.
+    /// The digest of the arguments, environment and config file. It identifies the `settings` that a plan was made for.
     pub options_sha256: Sha256,
     pub data_dir: DataDirFacts,
     pub certificates: Vec<CertificateFacts>,
-    /// The files that set its options, as far as they could be read. Of this look alone; what a plan changes in them it holds
-    /// by itself.
+    /// The readable files that set the member's options. Not stored: a plan records its own changes to them.
     #[serde(skip)]
     pub files: Vec<SettingsFile>,
-    /// What its process has in its environment could not be read: options from there are those that its unit says by now. Of this look
-    /// alone.
+    /// The process's environment could not be read, so options from the environment are taken from the unit's current
+    /// definition. Not stored.
     #[serde(skip)]
     pub environment_unread: bool,
-    /// What the next start will use, when it is not what the running process uses: its unit, environment files or
-    /// arguments were changed since it was started.
+    /// What the next start will use, if that differs from the running process because the unit, environment files or
+    /// arguments changed after it started.
     pub next_start: Option<NextStart>,
-    /// Its unit starts a shell or a script around etcd: what the next start will use cannot be told. Of this look alone.
+    /// The unit starts etcd through a shell or a script, so the options of the next start are unknown. Not stored.
     #[serde(skip)]
     pub started_by_other: bool,
-    /// Of this look alone.
+    /// Not stored.
     #[serde(skip)]
     pub restart: RestartFacts,
 }
 
-/// What a restart would meet, and no option shows.
+/// Conditions that affect a restart and that no option shows.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct RestartFacts {
-    /// Its config file was written after its process had read it: the options are those of its next start.
+    /// The config file was modified after the process read it, so the options are those of the next start.
     pub config_is_newer: bool,
-    /// A file of data that its process has open, and that is not where its options say.
+    /// A data file that the process has open outside the location that its options name.
     pub open_elsewhere: Option<String>,
     pub denied: Vec<DeniedFile>,
 }
 
-/// A file that a member is started from, and that its own account may not use.
+/// A file that a member needs to start, and that its account cannot access.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DeniedFile {
     pub path: String,
@@ -348,14 +347,14 @@ pub struct DeniedFile {
     pub mode: String,
 }
 
-/// What is done with a file.
+/// The kind of access that a file is needed for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Permission {
     Read,
     Run,
 }
 
-/// What a member will be started with next.
+/// The arguments and options of a member's next start.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NextStart {
     pub args: Vec<String>,
@@ -363,7 +362,8 @@ pub struct NextStart {
 }
 
 impl MemberFacts {
-    /// What the next start brings, and what it drops, in words; `None` where that is nothing, however it is written.
+    /// Returns the options that the next start adds and those that it drops, as text. Returns `None` if the effective
+    /// options are the same, however they are written.
     pub fn changes_at_next_start(&self) -> Option<(String, String)> {
         let set = |options: &[OptionFact]| -> BTreeSet<String> {
             let effective = options.iter().filter(|option| option.effective);
@@ -377,14 +377,14 @@ impl MemberFacts {
         (now != then).then(|| (listed(&then, &now), listed(&now, &then)))
     }
 
-    /// Whether what a running member has for an option is not known: it may come from an environment that nobody could read.
+    /// Whether a running member's value for an option is uncertain, because it may come from an unreadable environment.
     pub fn is_guessed(&self, name: &str) -> bool {
         self.environment_unread
             && self.config_file.is_none()
             && self.option(name).is_none_or(|option| option.source == OptionSource::Environment)
     }
 
-    /// What an option is set to, in the order in which etcd itself decides.
+    /// Returns the effective value of an option, following etcd's own precedence.
     pub fn option(&self, name: &str) -> Option<&OptionFact> {
         self.options.iter().find(|option| option.name == name && option.effective)
     }
@@ -392,31 +392,31 @@ impl MemberFacts {
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BinaryFacts {
-    /// Absolute.
+    /// The absolute path.
     pub path: String,
-    /// Where the path leads when it is a symbolic link.
+    /// The target, if the path is a symbolic link.
     pub link_target: Option<String>,
-    /// What `etcd --version` prints; `None` when it does not run or is not there.
+    /// The version that `etcd --version` prints. `None` if the file is missing or does not run.
     pub version: Option<Version>,
     pub sha256: Option<Sha256>,
-    /// What the file was (device, inode, size, times) when its digest was taken: as long as that is so, the digest is true.
-    /// Of this look alone; no decision stands on it.
+    /// The file's fingerprint (device, inode, size, times) when it was hashed. The digest is valid while this is
+    /// unchanged. Not stored, and no decision depends on it.
     #[serde(skip)]
     pub print: Option<String>,
     pub size: Option<Bytes>,
     pub owner: String,
     /// Octal, such as `755`.
     pub mode: String,
-    /// Whether it is there is not known: the account that looked may not look into its folder. Of this look alone.
+    /// It is unknown whether the file exists, because the probing account cannot access its directory. Not stored.
     #[serde(skip)]
     pub unseen: bool,
-    /// Nothing can be put into its folder by the account that looked.
+    /// The probing account cannot write to its directory.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub read_only: bool,
-    /// An `etcdctl` lies beside it.
+    /// There is an `etcdctl` next to it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub with_etcdctl: bool,
-    /// Looked up only for a plan, and only when the file is not the declared version or not what the member runs.
+    /// Only looked up for a plan, and only if the file is not the declared version or not the one that the member runs.
     #[serde(skip)]
     pub package: Option<OwningPackage>,
     /// Free space on the file system of the binary.
@@ -441,13 +441,14 @@ pub enum PackageManager {
     Rpm,
 }
 
-/// Where an option of a member is set. Names are flag names without dashes (`listen-client-urls`).
+/// An option of a member, and where it is set. Names are flag names without the leading dashes (`listen-client-urls`).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OptionFact {
     pub name: String,
     pub value: String,
     pub source: OptionSource,
-    /// False when another source wins (etcd: a config file hides flags and environment; a flag hides the environment).
+    /// False if another source takes precedence. In etcd, a config file overrides flags and the environment, and a flag
+    /// overrides the environment.
     pub effective: bool,
 }
 
@@ -455,46 +456,47 @@ pub struct OptionFact {
 #[serde(rename_all = "kebab-case")]
 pub enum OptionSource {
     Argument,
-    /// The environment of the process, or, for a stopped one, of the unit.
+    /// The environment of the process, or of the unit if the member is stopped.
     Environment,
     ConfigFile {
-        /// As written in the YAML: dots join the levels (`client-transport-security.cert-file`).
+        /// The key as written in the YAML, with levels joined by dots (`client-transport-security.cert-file`).
         key: String,
-        /// Type of the YAML value: `string`, `int`, `bool`, `list`, …
+        /// The type of the YAML value: `string`, `int`, `bool`, `list`, …
         yaml_type: String,
     },
 }
 
-/// A certificate that the member uses, public part only.
+/// The public part of a certificate that the member uses.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CertificateFacts {
     /// The option that names it: `cert-file`, `peer-cert-file`.
     pub option: String,
     pub path: String,
-    /// Why a restart would fail on it, if so: it or its key cannot be read, or they do not fit. What is not known then is
-    /// empty below.
+    /// Why a restart would fail, if it would: the certificate or its key is unreadable, or they do not match. Fields
+    /// that are unknown as a result are empty.
     pub problem: Option<String>,
-    /// Digest over what the files of the certificate and its key hold: only to tell whether they were changed.
+    /// The digest of the certificate and key files. Only used to detect changes.
     #[serde(default)]
     pub sha256: Option<Sha256>,
     pub subject: String,
-    /// RFC 3339.
+    /// The start of the validity period, as RFC 3339.
     pub not_before: String,
     pub not_after: String,
-    /// Whether the moment of the look was inside the two.
+    /// Whether the certificate was valid at the time of the observation.
     pub valid_now: bool,
     pub dns_names: Vec<String>,
     pub ip_addresses: Vec<String>,
-    /// It is for servers alone (`serverAuth`): who asks with it is refused.
+    /// The certificate is for servers only (`serverAuth`), so etcd refuses clients that present it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub server_only: bool,
-    /// Members whose hosts find this one's address under none of those names, though they would have to. Looked up for the
-    /// certificate that is shown to peers, where it does not name the address itself and the version is to change.
+    /// Members whose hosts cannot resolve any of the certificate's names to this member's address, although they need
+    /// to. Only checked for the peer certificate, if it does not list the address itself and the version is about to
+    /// change.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub not_found_by: Vec<MemberName>,
 }
 
-/// What a member answers for itself.
+/// What a member reports about itself.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EtcdFacts {
     pub member_id: MemberId,
@@ -505,42 +507,42 @@ pub struct EtcdFacts {
     pub cluster_version: Option<Version>,
     /// `storage` of `/version` (3.6+).
     pub storage_version: Option<Version>,
-    /// Where etcd was told to go down (`downgrade enable`): to this minor. Members that run a version without that call do
-    /// not tell.
+    /// The target minor version of an enabled downgrade (`downgrade enable`). Members whose version lacks that call do
+    /// not report it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub downgrade_to: Option<Minor>,
-    /// `/health`: `None` means healthy, else what it said.
+    /// The result of `/health`: `None` if healthy, otherwise the reason.
     pub unhealthy: Option<String>,
     pub leader: Option<MemberId>,
     pub raft_term: Option<RaftTerm>,
     pub raft_index: Option<RaftIndex>,
-    /// 3.4+.
+    /// Reported by etcd 3.4 and later.
     pub raft_applied_index: Option<RaftIndex>,
     pub revision: Option<Revision>,
     pub db_size: Option<Bytes>,
     pub db_size_in_use: Option<Bytes>,
     pub is_learner: bool,
-    /// The member list as this member tells it, sorted by id.
+    /// The member list as this member reports it, sorted by ID.
     pub members: ListedMembers,
     pub alarms: Vec<Alarm>,
-    /// Number of keys of the v2 API (`None`: this member does not serve v2).
+    /// The number of v2 keys. `None` if this member does not serve v2.
     pub v2_keys: Option<u64>,
-    /// What they take, about, with all directories.
+    /// The approximate size of the v2 keys, including all directories.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub v2_size: Option<Bytes>,
-    /// What else there is of the v2 API: users, roles, directories that hold nothing. Versions without it end at their start on these
-    /// as well.
+    /// Other v2 content: users, roles and empty directories. Versions without the v2 API also refuse to start if these
+    /// exist.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub v2_others: Vec<String>,
-    /// Number of keys of the v3 API (`None`: this version has none).
+    /// The number of v3 keys. `None` if this version has no v3 API.
     pub v3_keys: Option<u64>,
-    /// HashKV at the revision that all members were asked for, where the version has it.
+    /// HashKV at the revision that was requested from all members, if the version supports it.
     pub hash_kv: Option<HashKv>,
     /// Open watch streams, from the member's metrics.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub watch_streams: Option<u64>,
     pub auth_enabled: Option<bool>,
-    /// The first request that it did not let us make, with what to do. It answers others.
+    /// The first request that the member denied, with a hint. The member responds to other requests.
     #[serde(default)]
     pub denied: Option<String>,
     /// What to do about `denied`. Not stored.
@@ -548,14 +550,14 @@ pub struct EtcdFacts {
     pub denied_hints: Vec<String>,
 }
 
-/// A member list. Every member tells one, and nearly always the same; every gate of a plan asks for one: copies share their
-/// entries, and are changed like a `Vec`.
+/// A member list that shares its entries between clones and can be modified like a `Vec`. Sharing matters because every
+/// member reports a list, nearly always the same one, and every gate of a plan refers to one.
 #[derive(Debug, Clone, Default, Eq, Deserialize)]
 #[serde(from = "Vec<ListedMember>")]
 pub struct ListedMembers(Arc<Vec<ListedMember>>);
 
 impl ListedMembers {
-    /// Shares the entries of an equal list, where there is one.
+    /// Shares the entries of an equal list, if there is one.
     #[must_use]
     pub fn shared_with<'a>(self, mut others: impl Iterator<Item = &'a Self>) -> Self {
         others.find(|other| **other == self).cloned().unwrap_or(self)

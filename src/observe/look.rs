@@ -1,4 +1,4 @@
-//! The look at one member and its host, and what is made of those at all of them.
+//! Observes one member and its host, and combines the observations of all members.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -25,41 +25,41 @@ use crate::observe::seen_files::SeenFiles;
 use crate::spec::model::{Cluster, Connection, Member, Pem, Toggle};
 use crate::units::{Advised, Hinted, MemberName, Version};
 
-/// How to look.
+/// Options for an observation.
 #[derive(Clone)]
 pub struct ObserveOptions<'a> {
     pub knowledge: &'a Knowledge,
-    /// The moment of the look: for people, and for the validity of certificates.
+    /// The time of the observation, for display and for checking the validity of certificates.
     pub now: OffsetDateTime,
-    /// Marks the probe's answer among whatever else a login prints: a word that is new for each look.
+    /// A token, new for each observation, that separates the probe's output from anything else that a login prints.
     pub nonce: String,
-    /// What earlier looks have read of files.
+    /// File digests and versions from earlier observations.
     pub seen_files: &'a SeenFiles,
-    /// Of each exchange with a host.
+    /// The timeout of each round trip to a host.
     pub probe_deadline: Duration,
-    /// Of each request to etcd.
+    /// The timeout of each request to etcd.
     pub etcd_deadline: Duration,
-    /// Whether `HashKV` of all members at one revision is part of the look.
+    /// Whether to request `HashKV` from all members at the same revision.
     pub hashes: Toggle,
 }
 
-/// What came of a look.
+/// The result of observing a cluster.
 pub struct Observation {
     pub inventory: Inventory,
-    /// Members whose client port is known, whether they answer or not.
+    /// Clients for the members whose client port is known, whether or not they respond.
     pub clients: BTreeMap<MemberName, Client>,
-    /// For the next look.
+    /// The cache for the next observation.
     pub seen_files: SeenFiles,
 }
 
-/// What came of a look at one member.
+/// The result of observing one member.
 pub struct Look {
     pub view: MemberView,
     pub client: Option<Client>,
     seen_files: SeenFiles,
 }
 
-/// Makes one look of those at each member, in whatever order they came: what only all of them together tell is asked now.
+/// Combines the observations of the members, given in any order, and runs the queries that need all of them.
 pub async fn conclude(cluster: &Cluster, mut looks: Vec<Look>, options: &ObserveOptions<'_>) -> Observation {
     looks.sort_by_key(|look| cluster.members.iter().position(|member| member.name == look.view.name));
     etcd_answers::lists_of_learners(answering(&mut looks).into_iter().map(|(_, facts)| facts));
@@ -94,7 +94,7 @@ pub async fn conclude(cluster: &Cluster, mut looks: Vec<Look>, options: &Observe
     observation
 }
 
-/// The client certificate that the spec holds is one and the same for all members.
+/// Keeps an inline client certificate on the first member only, because it is the same for all members.
 fn tell_once(members: &mut [MemberView]) {
     let told = members.iter_mut().filter_map(|view| match &mut view.host {
         Seen::Known(host) if host.client_certificate.is_some() => Some(&mut host.client_certificate),
@@ -103,7 +103,7 @@ fn tell_once(members: &mut [MemberView]) {
     told.skip(1).for_each(|again| *again = None);
 }
 
-/// The members that answer, and what they told.
+/// Returns the members that respond, with their facts.
 fn answering(looks: &mut [Look]) -> Vec<(&Client, &mut EtcdFacts)> {
     let answers = looks.iter_mut().filter_map(|look| match (&look.client, &mut look.view.etcd) {
         (Some(client), Seen::Known(facts)) => Some((client, facts)),
@@ -112,7 +112,7 @@ fn answering(looks: &mut [Look]) -> Vec<(&Client, &mut EtcdFacts)> {
     answers.collect()
 }
 
-/// Looks at one member and its host: two exchanges, mostly. Takes no longer than its bounds.
+/// Observes one member and its host, usually in two round trips, within the configured timeouts.
 pub async fn look_at(
     cluster: &Cluster,
     member: &Member,
@@ -123,7 +123,7 @@ pub async fn look_at(
         view: MemberView {
             name: member.name.clone(),
             host_label,
-            etcd: Seen::Unknown { why: format!("its host cannot be seen: {why}") },
+            etcd: Seen::Unknown { why: format!("its host cannot be observed: {why}") },
             host: Seen::Unknown { why },
             failure,
         },
@@ -138,12 +138,12 @@ pub async fn look_at(
         Ok(seen) => seen,
         Err(error) => return unknown(host.label().to_owned(), error.into()),
     };
-    tracing::debug!(member = %member.name, "the host was looked at");
+    tracing::debug!(member = %member.name, "probed the host");
     let (client, etcd) = match &seen.endpoint {
         Ok(endpoint) => {
             let client = Client::new(endpoint.clone());
             let etcd = look_at_etcd(&client, &seen, member, options).await;
-            tracing::debug!(member = %member.name, "etcd was asked");
+            tracing::debug!(member = %member.name, "queried etcd");
             (Some(client), etcd)
         }
         Err(unobserved) => (None, Err(unobserved.clone())),
@@ -165,7 +165,7 @@ pub async fn look_at(
 struct SeenHost {
     facts: HostFacts,
     setup: Setup,
-    /// The version of what runs, where its file tells.
+    /// The version of the running process, if its binary reports one.
     version: Option<Version>,
     endpoint: Result<Endpoint, Unobserved>,
     seen_files: SeenFiles,
@@ -203,7 +203,7 @@ async fn look_at_host(
         facts = facts::host_facts(&answer, &setup, &declared, options.now);
     }
     let wanted = wanted_materials(cluster, member, &facts, &setup, options.knowledge);
-    // Where a config file names the certificates, they are known only now.
+    // Certificates that a config file names are only known at this point.
     let unread = |path: &&str| answer.file(Kind::Secret.word(), path).is_none();
     let unread: Vec<member::Look> = wanted
         .iter()
@@ -225,7 +225,7 @@ async fn look_at_host(
     Ok(SeenHost { facts, setup, version, endpoint, seen_files })
 }
 
-/// What the spec names, which no member's own options tell of.
+/// Returns the facts of the client certificate that the spec names. No member's options refer to it.
 fn client_certificate(cluster: &Cluster, answer: &Answer, now: OffsetDateTime) -> Option<CertificateFacts> {
     const OPTION: &str = "`cert` of the client block";
     match cluster.client.cert.as_ref()? {
@@ -238,7 +238,7 @@ fn client_certificate(cluster: &Cluster, answer: &Answer, now: OffsetDateTime) -
     }
 }
 
-/// Where the member is asked, where else its HTTP may be, and the certificates for it; none without TLS.
+/// Returns the member's endpoint, its other possible HTTP endpoints, and the certificates for them (none without TLS).
 fn wanted_materials(
     cluster: &Cluster,
     member: &Member,
@@ -246,7 +246,7 @@ fn wanted_materials(
     setup: &Setup,
     knowledge: &Knowledge,
 ) -> Result<(Target, Vec<Target>, Materials), String> {
-    // One that quorate makes, and that has no data yet, is made anew: what an earlier try left says nothing of it.
+    // A managed member without data is created from scratch, so leftovers of an earlier attempt are ignored.
     let to_be_made =
         |made: &&MemberFacts| cluster.runtime.is_managed() && setup.pid.is_none() && !made.data_dir.has_member;
     let known = facts.member.as_ref().filter(|member| !to_be_made(member));
@@ -283,10 +283,10 @@ fn endpoint(
             },
             Some(file) if file.missing => Err(Unobserved::not_asked(
                 FailureKind::FileMissing,
-                &format!("{path} {NOT_THERE}; it is needed to talk to etcd"),
+                &format!("{path} {NOT_THERE}; it is needed to connect to etcd"),
             )),
             _ => Err(not_asked(format!(
-                "{path} cannot be read by the account that quorate uses on {}; it is needed to talk to etcd",
+                "{path} cannot be read by the account that quorate uses on {}; it is needed to connect to etcd",
                 host.label()
             ))),
         },
@@ -299,7 +299,7 @@ fn endpoint(
                 ca_pem: pem(&materials.ca)?,
                 cert_pem: pem(&materials.cert)?,
                 key_pem: pem(&materials.key)?,
-                // Without it a member can be told by its CA.
+                // This is optional: without it, the member is verified by its CA.
                 shown_pem: pem(&materials.shown).ok().flatten(),
                 server_name: name.clone(),
             }),
@@ -320,7 +320,7 @@ fn not_asked(why: String) -> Unobserved {
     Unobserved::not_asked(FailureKind::NotAsked, &why)
 }
 
-/// Where was dialed is told with the endpoint's label.
+/// Drops the dialed address from the error, because the endpoint's label already shows it.
 fn why_undialed(error: HostError) -> std::io::Error {
     match error {
         HostError::Dial { reason, .. } => std::io::Error::other(reason),
@@ -334,9 +334,9 @@ async fn look_at_etcd(
     member: &Member,
     options: &ObserveOptions<'_>,
 ) -> Result<EtcdFacts, Unobserved> {
-    // Whatever answers while the member's own process is known not to run is somebody else.
+    // If the member's own process is not running, any response comes from a different process.
     if seen.facts.member.is_some() && seen.setup.pid.is_none() {
-        return Err(Unobserved::no_answer(format!("{} does not run on its host", member.name)));
+        return Err(Unobserved::no_answer(format!("{} is not running on its host", member.name)));
     }
     let depth = Depth { health: Toggle::On, contents: Toggle::On };
     let mut facts = match etcd_answers::ask(client, seen.version.as_ref(), depth, options.knowledge).await {
@@ -349,23 +349,23 @@ async fn look_at_etcd(
     }
     let listed = facts.members.iter().find(|listed| listed.id == facts.member_id);
     let name = listed.map_or("", |listed| listed.name.as_str());
-    // Where nothing on the host is known to be the member, only one that calls itself so is taken for it.
+    // If nothing on the host is known to be the member, accept only an etcd that reports the member's name.
     if seen.facts.member.is_none() && name != member.name.as_str() {
-        return Err(Unobserved::no_answer(format!("{} answers, but it is a member named {name:?}", client.label())));
+        return Err(Unobserved::no_answer(format!("{} responds, but it is a member named {name:?}", client.label())));
     }
     Ok(facts)
 }
 
-/// Why a process that is there keeps silent, where the kernel knows.
+/// Explains why the member's process is unresponsive, if it is suspended.
 fn suspended(host: &HostFacts) -> Option<Advised> {
     let process = host.processes.iter().find(|process| process.is_declared_member && process.suspended)?;
     Some(Advised::new(
-        "its process is suspended: a signal has stopped it, and it does nothing until another one lets it go on",
-        format!("find out who suspended it; then, on its host: kill -CONT {}", process.pid),
+        "its process was suspended by a signal, and does nothing until it is continued",
+        format!("find out why it was suspended, then run on its host: kill -CONT {}", process.pid),
     ))
 }
 
-/// How a host that could not be reached is called.
+/// Returns the label for an unreachable host.
 fn declared_label(member: &Member) -> String {
     match &member.connection {
         Connection::Local { .. } => "local".to_owned(),

@@ -1,7 +1,7 @@
-//! Which of the things on a host is the declared member, and how it is set up. Pure functions of the probe's answer.
+//! Identifies the declared member on a host and determines its configuration. Pure functions of the probe's output.
 //!
-//! The member is what its runtime says it is: the unit's process, or the process of the pid file. Another etcd on the
-//! host is listed and never taken for it, whatever its name or address.
+//! The runtime defines the member: it is the unit's process, or the process in the PID file. Any other etcd on the host
+//! is listed but never mistaken for the member, whatever its name or address.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +14,7 @@ use crate::observe::runtimes::observer;
 use crate::spec::model::{Member, Runtime};
 use crate::units::{Version, absolute};
 
-/// Something that the host is asked to look at.
+/// The kind of path that the probe is asked to inspect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
     Data,
@@ -23,7 +23,7 @@ pub enum Kind {
     Cert,
     Key,
     Env,
-    /// A file whose whole text is wanted: for the connection to etcd, kept in memory only.
+    /// A file whose full text is needed for the etcd connection. It is kept in memory only.
     Secret,
 }
 
@@ -43,52 +43,52 @@ impl Kind {
 
 pub type Look = (Kind, String);
 
-/// What is declared and known of a member before its host is looked at.
+/// What is declared and known about a member before its host is observed.
 #[derive(Clone, Copy)]
 pub struct Declared<'a> {
     pub member: &'a Member,
     pub runtime: &'a Runtime,
     pub knowledge: &'a Knowledge,
-    /// Options that the spec declares: what a member will have that is still to be made.
+    /// The options that the spec declares, which a member will have once it is created.
     pub settings: &'a BTreeMap<String, String>,
 }
 
-/// How the declared member is set up, as far as the answer tells.
+/// The declared member's configuration, as far as the probe's output shows it.
 #[derive(Debug, Clone, Default)]
 pub struct Setup {
-    /// Pid of the member's process.
+    /// The PID of the member's process.
     pub pid: Option<u32>,
-    /// The file that is started.
+    /// The path of the executable.
     pub binary: Option<String>,
-    /// What it runs with, or would run with while it is stopped.
+    /// What the member runs with, or would run with if it is stopped.
     pub sources: Option<Sources>,
-    /// What its unit or arguments file would start it with, where that is known.
+    /// What its unit or arguments file would start it with, if known.
     pub next: Option<Sources>,
-    /// Folder that relative paths start at.
+    /// The directory that relative paths are resolved against.
     pub base: String,
-    /// The account that its unit starts it as, where that is not root.
+    /// The account that its unit runs it as, if not root.
     pub account: Option<Account>,
-    /// The environment of its process could not be read: what its unit says stands for it.
+    /// The process's environment could not be read, so the unit's environment is used instead.
     pub environment_unread: bool,
     /// The member runs, but its service starts a wrapper instead of etcd.
     pub started_by_wrapper: bool,
-    /// Environment files of its unit.
+    /// The unit's environment files.
     pub environment_files: Vec<String>,
-    /// Things a person should know.
+    /// Notes for the user.
     pub notes: Vec<String>,
 }
 
-/// As a unit declares it.
+/// An account as a unit declares it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Account {
     pub user: String,
-    /// Empty: the user's own.
+    /// Empty for the user's primary group.
     pub group: String,
-    /// Further groups, with spaces between.
+    /// Supplementary groups, separated by spaces.
     pub groups: String,
 }
 
-/// Options together with the paths among them.
+/// A member's options, with the config file that they came from.
 #[derive(Debug, Clone)]
 pub struct Resolved {
     pub options: Vec<OptionFact>,
@@ -97,7 +97,7 @@ pub struct Resolved {
 }
 
 impl Resolved {
-    /// Of a member that is to be made.
+    /// Returns the options of a member that is yet to be created.
     pub fn declared(settings: &BTreeMap<String, String>) -> Self {
         let set = |(name, value): (&String, &String)| OptionFact {
             name: name.clone(),
@@ -121,22 +121,22 @@ impl Resolved {
     }
 }
 
-/// Finds the member in the answer.
+/// Finds the member in the probe's output.
 pub fn find(answer: &Answer, declared: &Declared<'_>) -> Setup {
     let member = declared.member;
     let mut setup = observer(declared.runtime).find_member(answer);
     for lacking in &answer.lacks {
-        setup.notes.push(format!("`{lacking}` is not installed: some facts cannot be seen"));
+        setup.notes.push(format!("`{lacking}` is not installed, so some facts cannot be observed"));
     }
     if answer.more_processes {
-        setup.notes.push("more than 64 processes look like etcd; the others were not looked at".to_owned());
+        setup.notes.push("more than 64 processes look like etcd; the rest were not inspected".to_owned());
     }
     let name = setup.sources.as_ref().and_then(|sources| {
         let resolved = resolve(answer, &setup, sources, declared.knowledge).ok()?;
         Some(resolved.value("name").unwrap_or("default").to_owned())
     });
     if let Some(name) = name.filter(|name| name != member.name.as_str()) {
-        setup.notes.push(format!("the member calls itself {name:?}; the spec calls it {:?}", member.name.as_str()));
+        setup.notes.push(format!("the member's name is {name:?}, but the spec calls it {:?}", member.name.as_str()));
     }
     setup
 }
@@ -149,7 +149,8 @@ pub(super) fn run_by(setup: &mut Setup, process: &Process) {
     if process.environment.is_none() {
         setup.environment_unread = true;
         setup.notes.push(format!(
-            "the environment of process {} cannot be read by the account that quorate uses: what its unit says is taken",
+            "the account that quorate uses cannot read the environment of process {}, so the unit's environment is \
+             assumed",
             process.pid
         ));
     }
@@ -158,7 +159,7 @@ pub(super) fn run_by(setup: &mut Setup, process: &Process) {
     setup.sources = Some(Sources { args: process.argv.iter().skip(1).cloned().collect(), environment });
 }
 
-/// The options that some sources come to, with the config file that they name.
+/// Resolves the sources into options, including those from the config file that they name.
 pub fn resolve(answer: &Answer, setup: &Setup, sources: &Sources, knowledge: &Knowledge) -> Result<Resolved, String> {
     let version = setup.binary.as_ref().and_then(|path| version_of(answer, path));
     let config_file = sources.config_file(version.as_ref(), knowledge).map(|path| absolute(&path, &setup.base));
@@ -167,7 +168,7 @@ pub fn resolve(answer: &Answer, setup: &Setup, sources: &Sources, knowledge: &Kn
     };
     let file = answer.file("config", &path).filter(|file| !file.missing && !file.unreadable);
     let file =
-        file.ok_or_else(|| format!("the config file {path} cannot be read: the member's options are not known"))?;
+        file.ok_or_else(|| format!("the config file {path} cannot be read, so the member's options are unknown"))?;
     let text = std::str::from_utf8(&file.content).map_err(|_| format!("the config file {path} is not UTF-8"))?;
     let entries = config_file::parse(text).map_err(|error| format!("the config file {path}: {error}"))?;
     Ok(Resolved {
@@ -177,7 +178,7 @@ pub fn resolve(answer: &Answer, setup: &Setup, sources: &Sources, knowledge: &Kn
     })
 }
 
-/// What the answer does not hold and the facts need.
+/// Returns the paths that the facts need and that the probe's output does not cover yet.
 pub fn missing(answer: &Answer, setup: &Setup, declared: &Declared<'_>) -> Vec<Look> {
     let mut looks: Vec<Look> = Vec::new();
     let mut need = |kind: Kind, path: String| {
@@ -186,7 +187,7 @@ pub fn missing(answer: &Answer, setup: &Setup, declared: &Declared<'_>) -> Vec<L
             Kind::Binary => answer.binaries.contains_key(&path),
             _ => answer.file(kind.word(), &path).is_some(),
         };
-        // A path with a line break cannot be asked for.
+        // A path with a line break cannot be passed to the probe.
         if !there && path.starts_with('/') && !path.contains('\n') && !looks.contains(&(kind, path.clone())) {
             looks.push((kind, path));
         }
@@ -237,14 +238,14 @@ pub fn missing(answer: &Answer, setup: &Setup, declared: &Declared<'_>) -> Vec<L
     looks
 }
 
-/// Options that name a member's own certificates, and those that name their keys.
+/// The options that name a member's own certificates, each paired with the option for its key.
 pub const CERTIFICATES: [(&str, &str); 3] =
     [("cert-file", "key-file"), ("peer-cert-file", "peer-key-file"), ("peer-client-cert-file", "peer-client-key-file")];
 
-/// Options that name certificates to check others by.
+/// The options that name CA certificates.
 pub const AUTHORITIES: [&str; 2] = ["trusted-ca-file", "peer-trusted-ca-file"];
 
-/// Where the member's data is expected before there is a member.
+/// Returns where the member's data is expected before the member exists.
 pub fn declared_data_dir(member: &Member, runtime: &Runtime) -> String {
     member.data_dir.as_ref().map_or_else(|| runtime.default_data_dir(&member.name), |path| absolute(path, "/"))
 }
@@ -253,7 +254,7 @@ pub fn version_of(answer: &Answer, path: &str) -> Option<Version> {
     etcd_version(answer.versions.get(answer.binaries.get(path)?.inode.as_ref()?)?)
 }
 
-/// `etcd Version: 3.2.32`; 2.0 wrote `etcd version 2.0.13`.
+/// Parses `etcd Version: 3.2.32`, or `etcd version 2.0.13` as 2.0 printed it.
 pub fn etcd_version(line: &str) -> Option<Version> {
     let mut words = line.split_ascii_whitespace();
     let named = words.next()?.eq_ignore_ascii_case("etcd");

@@ -1,12 +1,13 @@
-//! Observe: one look at every host and every member, in parallel.
+//! Observes every host and every member, in parallel.
 //!
-//! In come the declared cluster and open connections; out goes an [`inventory::Inventory`]: what was seen, and what
-//! could not be seen and why. An unreachable host is a fact, not an error. This room changes nothing anywhere.
+//! The inputs are the declared cluster and open connections. The output is an [`inventory::Inventory`]: what was
+//! observed, and what could not be observed and why. An unreachable host is a fact, not an error. This module changes
+//! nothing.
 //!
-//! A look is at most three exchanges with a host: the probe; a second one where the first could not know a path, or for the
-//! certificates of the connection to etcd; a third for these where a config file names them. A fourth before a version changes,
-//! where peers know each other by names alone, or where keys of the v2 API may be out of sight. etcd itself is asked over
-//! forwarded connections, all at once.
+//! An observation takes at most three round trips to a host: the probe; a second for paths that the probe could not
+//! know, or for the certificates of the etcd connection; and a third for those certificates if a config file names
+//! them. Before a version change there is a fourth, if peers know each other only by host name or if v2 keys may be
+//! hidden. etcd itself is queried concurrently over forwarded connections.
 
 mod access;
 mod answer;

@@ -1,11 +1,11 @@
-# Where names and addresses lead, as this host looks them up: NONCE name=NAME | address=ADDRESS... One line for each, with all
-# that was found. Says nothing where the host has nothing to look them up with.
+# Resolves names and addresses as this host does. Arguments: NONCE name=NAME | address=ADDRESS...
+# Prints one line with all results for each argument, or nothing if the host has no getent.
 main() {
     nonce=$1
     shift
     command -v getent >/dev/null 2>&1 || exit 0
     for asked in "$@"; do
-        # Each writes one short line, so lines do not mix.
+        # Each job writes one short line, so the lines do not interleave.
         {
             case $asked in
                 name=*) found=$(look_up ahosts "${asked#*=}") ;;

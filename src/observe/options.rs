@@ -1,5 +1,5 @@
-//! Which options a member has, and where each is set: pure functions from arguments, environment and config file to
-//! the options as etcd itself decides on them.
+//! Determines a member's options and where each is set. Pure functions that combine arguments, environment and config
+//! file as etcd itself does.
 
 use sha2::Digest as _;
 
@@ -7,16 +7,16 @@ use crate::knowledge::{Feature, FlagKind, Knowledge};
 use crate::observe::inventory::{OptionFact, OptionSource};
 use crate::units::{HIDDEN, Sha256, Version, is_secret, without_secrets};
 
-/// What a member is started with.
+/// The arguments and environment that a member is started with.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Sources {
-    /// Without the program.
+    /// The arguments, without the program name.
     pub args: Vec<String>,
     /// `ETCD_…` variables.
     pub environment: Vec<(String, String)>,
 }
 
-/// One option of a command line; where it stands among the arguments, and how many of them it takes.
+/// One command-line option, with its position among the arguments and the number of arguments that it spans.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Flag {
     pub name: String,
@@ -25,8 +25,8 @@ pub struct Flag {
     pub words: usize,
 }
 
-/// Reads a command line as Go's `flag` package does: `-x` and `--x` are the same, a value follows `=` or is the next
-/// argument, a boolean needs none, and the first word that is not an option ends the options.
+/// Parses a command line as Go's `flag` package does: `-x` and `--x` are the same, a value follows `=` or is the next
+/// argument, a boolean needs no value, and the first argument that is not an option ends the options.
 pub fn flags(args: &[String], knowledge: &Knowledge) -> Vec<Flag> {
     let mut flags = Vec::new();
     let mut rest = args.iter().peekable();
@@ -39,7 +39,8 @@ pub fn flags(args: &[String], knowledge: &Knowledge) -> Vec<Flag> {
         let (name, value) = match name.split_once('=') {
             Some((name, value)) => (name, value.to_owned()),
             None if is_boolean(name, knowledge) => (name, "true".to_owned()),
-            // Of an option that is not known to be a boolean, what follows is the value, unless it is an option.
+            // Unless the option is a known boolean, the next argument is its value, provided that it is not an option
+            // itself.
             None => match rest.next_if(|next| !next.starts_with("--") && !looks_like_option(next)) {
                 Some(value) => (name, value.clone()),
                 None => (name, "true".to_owned()),
@@ -55,20 +56,20 @@ fn looks_like_option(text: &str) -> bool {
     text.strip_prefix('-').is_some_and(|rest| rest.starts_with(|c: char| c.is_ascii_alphabetic()))
 }
 
-/// Options that take no value. A name has never changed its kind from version to version.
+/// Whether the option takes no value. No option has ever changed its kind between versions.
 fn is_boolean(name: &str, knowledge: &Knowledge) -> bool {
     matches!(name, "help" | "h") || knowledge.flag(name).is_some_and(|flag| flag.kind == FlagKind::Bool)
 }
 
-/// `ETCD_LISTEN_CLIENT_URLS` is `listen-client-urls`.
+/// Maps a variable to its option: `ETCD_LISTEN_CLIENT_URLS` becomes `listen-client-urls`.
 fn option_of_variable(name: &str) -> Option<String> {
     let rest = name.strip_prefix("ETCD_").filter(|rest| !rest.is_empty())?;
     Some(rest.to_ascii_lowercase().replace('_', "-"))
 }
 
 impl Sources {
-    /// The config file that is read, by the rules of the version: not every one reads the variable. Of an unknown
-    /// version it is taken to count: better a file looked at in vain than one overlooked.
+    /// Returns the config file that the version reads. Not every version reads the environment variable. An unknown
+    /// version is assumed to, because inspecting an unused file is better than missing one.
     pub fn config_file(&self, version: Option<&Version>, knowledge: &Knowledge) -> Option<String> {
         let flags = flags(&self.args, knowledge);
         let of_flag = flags.into_iter().rev().find(|flag| flag.name == "config-file").map(|flag| flag.value);
@@ -81,8 +82,8 @@ impl Sources {
         of_flag.filter(|path| !path.is_empty()).or_else(of_variable).filter(|path| !path.is_empty())
     }
 
-    /// All options with their sources. Within a source the last one counts; between sources: a config file hides
-    /// everything else, an argument hides a variable.
+    /// Returns all options with their sources. Within a source the last value wins. A config file overrides everything
+    /// else, and an argument overrides a variable.
     pub fn options(&self, config: Option<Vec<OptionFact>>, knowledge: &Knowledge) -> Vec<OptionFact> {
         let mut facts = Vec::new();
         let flags = flags(&self.args, knowledge);
@@ -93,7 +94,7 @@ impl Sources {
         }
         for (name, value) in &self.environment {
             let Some(option) = option_of_variable(name) else { continue };
-            // etcd takes an empty variable for none.
+            // etcd treats an empty variable as unset.
             let hidden = value.is_empty() || config.is_some() || flags.iter().any(|flag| flag.name == option);
             facts.push(fact(option, value, OptionSource::Environment, !hidden));
         }
@@ -101,12 +102,12 @@ impl Sources {
         facts
     }
 
-    /// Whether both set the same; variables count in any order.
+    /// Whether both have the same arguments and variables, ignoring the order of the variables.
     pub fn same_as(&self, other: &Self) -> bool {
         self.digest(None) == other.digest(None)
     }
 
-    /// The arguments, fit to be stored: what is secret in them is hidden.
+    /// Returns the arguments with secrets redacted, so that they can be stored.
     pub fn shown_args(&self) -> Vec<String> {
         let mut shown = Vec::with_capacity(self.args.len());
         let mut hide_next = false;
@@ -130,7 +131,7 @@ impl Sources {
         shown
     }
 
-    /// One digest over everything that decides how the member runs. Variables count in any order.
+    /// Returns a digest of everything that determines how the member runs. The order of the variables is ignored.
     pub fn digest(&self, config_text: Option<&[u8]>) -> Sha256 {
         let mut hash = sha2::Sha256::new();
         let mut part = |tag: u8, bytes: &[u8]| {

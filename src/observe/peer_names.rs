@@ -1,8 +1,8 @@
-//! Whether the names in a member's peer certificate lead to that member, as the others look them up.
+//! Checks that the other members resolve the names in a member's peer certificate to that member.
 //!
-//! From 3.2 on a member lets a peer in whose certificate names the address that it comes from, or a name that leads there
-//! (`checkCertSAN` in etcd's pkg/transport/listener_tls.go). Each looks that up on its own host, so that is where it is asked; only
-//! where the address itself is not named.
+//! Since 3.2, a member accepts a peer whose certificate lists the address that it connects from, or a name that
+//! resolves to it (`checkCertSAN` in etcd's pkg/transport/listener_tls.go). Each member resolves the names on its own
+//! host, so the lookup runs there. It is skipped if the certificate lists the address itself.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -16,12 +16,13 @@ use crate::spec::model::Cluster;
 use crate::units::MemberName;
 
 const SCRIPT: &str = include_str!("names.sh");
-/// By these options a member names the certificate that it connects to its peers with: the first that it has.
+/// The options that name the certificate for outgoing peer connections, in order of precedence.
 const OPTIONS: [&str; 2] = ["peer-client-cert-file", "peer-cert-file"];
-/// Of one certificate.
+/// The maximum number of names that are looked up for one certificate.
 const MOST_NAMES: usize = 16;
 
-/// The address that a member talks to its peers from, as far as it is known: that of its peer URL, or the declared one.
+/// Returns the address that a member connects to its peers from, as far as it is known: that of its peer URL, or the
+/// declared one.
 pub fn peer_address(etcd: Option<&EtcdFacts>, declared: &str) -> Option<IpAddr> {
     let listed = etcd.and_then(|etcd| etcd.members.iter().find(|listed| listed.id == etcd.member_id));
     let url = listed.and_then(|listed| listed.peer_urls.first()).and_then(|url| url.parse::<http::Uri>().ok());
@@ -29,12 +30,12 @@ pub fn peer_address(etcd: Option<&EtcdFacts>, declared: &str) -> Option<IpAddr> 
     host.trim_matches(['[', ']']).parse().ok()
 }
 
-/// Whether a certificate names an address as such.
+/// Whether a certificate lists the IP address itself.
 pub fn names_address(certificate: &CertificateFacts, address: IpAddr) -> bool {
     certificate.ip_addresses.iter().any(|named| named.parse() == Ok(address))
 }
 
-/// A member whose certificate is known to its peers by names alone.
+/// A member whose peer certificate identifies it only by DNS names.
 struct Named {
     member: MemberName,
     address: IpAddr,
@@ -47,7 +48,7 @@ impl Named {
         let declared = cluster.members.iter().find(|declared| declared.name == view.name)?;
         let address = peer_address(view.etcd.known(), &declared.address)?;
         let by_name = !certificate.dns_names.is_empty() && !names_address(certificate, address);
-        // Nothing else can be looked up.
+        // Anything else cannot be looked up.
         let is_name = |name: &&String| {
             name.starts_with(|first: char| first.is_ascii_alphanumeric() || first == '*')
                 && name.chars().all(|letter| letter.is_ascii_alphanumeric() || "*-._".contains(letter))
@@ -61,7 +62,7 @@ impl Named {
         std::iter::once(format!("address={}", self.address)).chain(names)
     }
 
-    /// As etcd does it: the address leads to one of the names, or one of the names to the address.
+    /// Follows etcd: the address must resolve to one of the names, or one of the names to the address.
     fn is_found(&self, found: &BTreeMap<String, BTreeSet<String>>) -> bool {
         let leads_to = |question: String, wanted: &dyn Fn(&str) -> bool| {
             found.get(&question).is_some_and(|words| words.iter().any(|word| wanted(word)))
@@ -81,13 +82,13 @@ fn peer_certificate(view: &MemberView) -> Option<&CertificateFacts> {
     shown_to_peers(&facts.certificates).filter(|certificate| certificate.problem.is_none())
 }
 
-/// The one of a member's certificates that it connects to its peers with.
+/// Returns the certificate that a member uses to connect to its peers.
 pub fn shown_to_peers(certificates: &[CertificateFacts]) -> Option<&CertificateFacts> {
     OPTIONS.iter().find_map(|option| certificates.iter().find(|certificate| certificate.option == *option))
 }
 
-/// Asks the hosts of the others, where there is something to ask: one exchange with each, within `deadline`. `nonce` marks
-/// the answer.
+/// Resolves the names on the other members' hosts, where needed, in one round trip per host within `deadline`. `nonce`
+/// marks the script's output.
 pub async fn look_up(
     cluster: &Cluster,
     members: &mut [MemberView],
@@ -116,7 +117,7 @@ pub async fn look_up(
     }
 }
 
-/// What a host finds for each question; `None` where it cannot say.
+/// Returns the host's result for each query, or `None` if the lookup failed.
 async fn ask(
     host: &Host,
     questions: &[String],

@@ -1,4 +1,4 @@
-//! Runs the probe on a host and reads its answer.
+//! Runs the probe on a host and parses its output.
 
 use std::time::Duration;
 
@@ -36,14 +36,14 @@ impl Hinted for ProbeError {
         match self {
             Self::Host(error) => error.hints(),
             Self::Answer { problem: RecordError::NoBegin { .. }, .. } => {
-                vec!["see that a POSIX sh is there and that the login shell runs commands".to_owned()]
+                vec!["check that the host has a POSIX sh and that the login shell runs commands".to_owned()]
             }
             Self::Answer { .. } => Vec::new(),
         }
     }
 }
 
-/// What a probe is asked, besides particular paths.
+/// The probe's parameters, apart from specific paths.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Question {
     mode: &'static str,
@@ -51,7 +51,7 @@ pub struct Question {
     object: String,
     dir: String,
     store: String,
-    /// What whoever changes this member holds.
+    /// The lock that a run holds while it changes this member.
     lock: Option<String>,
 }
 
@@ -64,7 +64,7 @@ impl Question {
         Self { mode, name, object: or_dash(object), dir: or_dash(dir), store: runtime.store(), lock }
     }
 
-    /// Only particular paths; whether the account that the member runs as can read them is part of it.
+    /// Returns a request for specific paths only, including whether the member's account can read them.
     pub fn paths_only(account: Option<&Account>) -> Self {
         let or_none =
             |part: Option<&String>| part.filter(|part| !part.is_empty()).map_or("-", String::as_str).to_owned();
@@ -78,7 +78,7 @@ impl Question {
         }
     }
 
-    /// The arguments of the script.
+    /// Returns the arguments of the script.
     pub fn args(&self, nonce: &str, looks: &[Look], known: &[String]) -> Vec<String> {
         let fixed = [nonce, self.mode, &self.name, &self.object, &self.dir, &self.store];
         let looks = looks.iter().map(|(kind, path)| format!("{}={path}", kind.word()));
@@ -87,7 +87,7 @@ impl Question {
     }
 }
 
-/// One exchange with a host. `known` are the arguments for files that need not be read again.
+/// Runs the probe in one round trip. `known` holds the arguments for files that need not be read again.
 pub async fn run(
     host: &Host,
     question: &Question,
@@ -111,12 +111,12 @@ pub fn read(output: &Output, nonce: &str) -> Result<Answer, RecordError> {
     Ok(Answer::read(&records::parse(&output.stdout, nonce)?))
 }
 
-/// How the script ended, where that tells something.
+/// Describes the script's exit status and stderr, if they are informative.
 fn complaint(output: &Output) -> String {
     let status = match output.status {
         Some(0) => String::new(),
-        Some(status) => format!("; it ended with exit status {status}"),
-        None => "; it was ended by a signal".to_owned(),
+        Some(status) => format!("; it exited with status {status}"),
+        None => "; it was terminated by a signal".to_owned(),
     };
-    if output.stderr.is_empty() { status } else { format!("{status}; it said: {}", text::shown(&output.stderr)) }
+    if output.stderr.is_empty() { status } else { format!("{status}; stderr: {}", text::shown(&output.stderr)) }
 }

@@ -1,29 +1,29 @@
-//! The probe's answer as records: what stands between its begin and end marker, checked and bounded. Nothing here
-//! knows what a record means.
+//! Splits the probe's output between its begin and end markers into validated records, within size limits. This module
+//! does not interpret the records.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 
 use crate::units::Bytes;
 
-/// Longest answer of a probe that is read. A host with 64 etcd processes and large config files stays far below.
+/// The maximum size of a probe's output. A host with 64 etcd processes and large config files stays far below it.
 pub const MOST_ANSWER: Bytes = Bytes::mebi(8);
-/// Most records that are kept of one answer.
+/// The maximum number of records in one output.
 const MOST_RECORDS: usize = 20_000;
-/// The form of answer that this program understands.
+/// The version of the output format that this program understands.
 const FORM: &str = "1";
 
-/// `@key words`, and the bytes that belong to it.
+/// An `@key words` line, and the bytes that belong to it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Record {
     pub key: String,
-    /// The rest of the line, as it stood.
+    /// The rest of the line, verbatim.
     pub text: String,
     pub blob: Vec<u8>,
 }
 
 impl Record {
-    /// The first word and what follows it.
+    /// Returns the first word and the rest.
     pub fn split(&self) -> (&str, &str) {
         self.text.split_once(' ').unwrap_or((&self.text, ""))
     }
@@ -33,20 +33,20 @@ impl Record {
     }
 }
 
-/// Why an answer is not one.
+/// Why the probe's output is invalid.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum RecordError {
-    #[error("the probe's answer is {seen} long; at most {MOST_ANSWER} are read")]
+    #[error("the probe's output is {seen} long; the limit is {MOST_ANSWER}")]
     TooLong { seen: Bytes },
-    #[error("the probe did not answer: {seen}")]
+    #[error("the probe did not respond: {seen}")]
     NoBegin { seen: String },
-    #[error("the probe's answer is cut short after {records} records")]
+    #[error("the probe's output is truncated after {records} records")]
     NoEnd { records: usize },
-    #[error("the probe's answer is damaged in record {record} (@{key}): {problem}")]
+    #[error("the probe's output is damaged in record {record} (@{key}): {problem}")]
     Damaged { record: usize, key: String, problem: &'static str },
 }
 
-/// Reads the records between the markers of this nonce; what stands before and after them is ignored.
+/// Parses the records between the markers with this nonce, and ignores any text before and after them.
 pub fn parse(output: &[u8], nonce: &str) -> Result<Vec<Record>, RecordError> {
     if output.len() as u64 > MOST_ANSWER.0 {
         return Err(RecordError::TooLong { seen: Bytes(output.len() as u64) });
@@ -58,7 +58,7 @@ pub fn parse(output: &[u8], nonce: &str) -> Result<Vec<Record>, RecordError> {
         return Err(RecordError::NoBegin { seen: super::text::shown(output) });
     }
     let mut records: Vec<Record> = Vec::new();
-    // Base64 of the last record: lines join before they are decoded, since they break anywhere.
+    // The base64 text of the last record. Lines can break anywhere, so they are joined before decoding.
     let mut encoded: Vec<u8> = Vec::new();
     for line in lines {
         if line == end {
@@ -122,7 +122,7 @@ mod tests {
     fn an_answer_that_was_cut_is_noticed() {
         let whole = "@begin n 1\n@hostname m1\n@blob\naGVsbG8=\n@end n\n";
         for cut in 0..whole.len() - 1 {
-            assert!(parse(&whole.as_bytes()[..cut], "n").is_err(), "cut at {cut}");
+            assert!(parse(&whole.as_bytes()[..cut], "n").is_err(), "truncated at {cut}");
         }
     }
 

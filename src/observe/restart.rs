@@ -1,18 +1,19 @@
-//! What a restart of a member would meet, and no option shows. Pure functions of the probe's answer.
+//! Finds conditions that affect a member's restart and that no option shows. Pure functions of the probe's output.
 
 use crate::observe::answer::{Answer, Process};
 use crate::observe::inventory::{DataDirFacts, DeniedFile, Permission, RestartFacts};
 use crate::observe::member::Setup;
 
-/// A start is known to two seconds, and a script around etcd may write the file first.
+/// The start time is only accurate to two seconds, and a wrapper script may write the config file before it starts
+/// etcd.
 const MOST_SECONDS_TO_READ: u64 = 3;
 
-/// `config` and `data` are what the member's options name.
+/// Returns the restart facts. `config` and `data` are the paths that the member's options name.
 pub fn facts(answer: &Answer, setup: &Setup, config: Option<&str>, data: &DataDirFacts) -> RestartFacts {
     let process = answer.processes.iter().find(|process| Some(process.pid) == setup.pid);
     let written = config.and_then(|path| answer.file("config", path)?.written_at);
     let times = written.zip(process.and_then(|process| process.started_at));
-    // A unit may start its command as root whatever its `User=` says.
+    // A unit may run its command as root regardless of its `User=`.
     let is_root = process.is_some_and(|process| process.user == "root");
 
     RestartFacts {
@@ -22,7 +23,8 @@ pub fn facts(answer: &Answer, setup: &Setup, config: Option<&str>, data: &DataDi
     }
 }
 
-/// By inodes: links and mounts give one file many paths.
+/// Returns an open data file outside the configured directories. It compares inodes, because links and mounts give a
+/// file many paths.
 fn open_elsewhere(answer: &Answer, process: &Process, data: &DataDirFacts) -> Option<String> {
     let folders = std::iter::once(&data.path).chain(&data.wal_dir).map(|path| answer.data.get(path));
     let folders = folders.collect::<Option<Vec<_>>>()?;

@@ -1,6 +1,6 @@
-//! Digests and versions of programs on hosts, kept from look to look: to read every binary of every member each time is
-//! most of the work of a look. A file is known by its print: device, inode, size, and times, of which nobody but the
-//! system sets the last. What was read more than a day ago is read again.
+//! Caches the digests and versions of binaries on hosts between observations, because reading every binary would be
+//! most of an observation's work. A file is identified by its fingerprint: device, inode, size and times, of which only
+//! the system can set the last. Entries expire after a day.
 
 use std::collections::BTreeMap;
 
@@ -10,31 +10,31 @@ use time::{Duration, OffsetDateTime};
 use crate::observe::answer::Answer;
 use crate::units::{MemberName, Sha256};
 
-/// For how long a digest is believed.
+/// How long a cached digest is valid.
 const BELIEVED: Duration = Duration::days(1);
 
-/// The clock that took the time of an entry may have been ahead of this one by so much.
+/// How far the clock that timestamped an entry may be ahead of this one.
 const CLOCKS_DIFFER: Duration = Duration::minutes(5);
 
-/// Most files of one host that are remembered: they are arguments of the probe.
+/// The maximum number of cached files per host, because they are passed to the probe as arguments.
 const MOST_FILES: usize = 48;
 
-/// The form of what is kept. Another number is another quorate's: all is read again.
+/// The version of the cache format. A cache with a different version is discarded.
 const FORM: u32 = 1;
 
-/// What is known of files on the hosts of members.
+/// Cached digests and versions of files on the members' hosts.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SeenFiles {
     form: u32,
-    /// By member, then by print.
+    /// Keyed by member, then by fingerprint.
     members: BTreeMap<MemberName, BTreeMap<String, SeenFile>>,
 }
 
-/// One file that was read.
+/// The cache entry for one file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 struct SeenFile {
     sha256: Sha256,
-    /// First line of `--version`, where it was asked for.
+    /// The first line of `--version`, if it was requested.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     version: Option<String>,
     #[serde(with = "time::serde::rfc3339")]
@@ -49,7 +49,7 @@ impl SeenFile {
 }
 
 impl SeenFiles {
-    /// What an earlier look has kept; nothing where it cannot be read.
+    /// Loads the cache of an earlier observation. Returns an empty cache if it cannot be parsed.
     pub fn read(text: &[u8]) -> Self {
         serde_json::from_slice(text).ok().filter(|seen: &Self| seen.form == FORM).unwrap_or_default()
     }
@@ -62,7 +62,7 @@ impl SeenFiles {
         self.members.get(member).into_iter().flatten().filter(move |(_, file)| file.is_believed(now))
     }
 
-    /// The arguments of a probe: what it need not read again.
+    /// Returns the probe arguments that list the files that need not be read again.
     pub(super) fn arguments(&self, member: &MemberName, now: OffsetDateTime) -> Vec<String> {
         let of_file = |(print, file): (&String, &SeenFile)| {
             let version = file.version.is_some().then(|| format!("version-of={print}"));
@@ -71,7 +71,7 @@ impl SeenFiles {
         self.believed(member, now).take(MOST_FILES).flat_map(of_file).collect()
     }
 
-    /// Adds to an answer what the probe left out because it is known.
+    /// Fills in the values that the probe skipped because they are cached.
     pub(super) fn complete(&self, member: &MemberName, now: OffsetDateTime, answer: &mut Answer) {
         let known: BTreeMap<&String, &SeenFile> = self.believed(member, now).collect();
         for (inode, print) in &answer.prints {
@@ -83,14 +83,15 @@ impl SeenFiles {
         }
     }
 
-    /// With what a later look has learned; what it says of a member replaces what was known.
+    /// Merges in a later cache, whose entries for a member replace the earlier ones.
     #[must_use]
     pub fn with(mut self, later: &Self) -> Self {
         self.members.extend(later.members.clone());
         self
     }
 
-    /// What an answer, completed by `before`, says of a host's files. Files that it does not tell of are forgotten.
+    /// Caches the files in a probe output that `before` has completed. Files that the output does not mention are
+    /// dropped.
     pub(super) fn learn(&mut self, member: &MemberName, now: OffsetDateTime, answer: &Answer, before: &Self) {
         let known: BTreeMap<&String, &SeenFile> = before.believed(member, now).collect();
         let files = answer.prints.iter().filter_map(|(inode, print)| {
@@ -137,7 +138,7 @@ mod tests {
         seen.complete(&member, later, &mut answer);
         assert_eq!(answer.digests["65024:77"], Sha256([7; 32]));
         assert_eq!(answer.versions["65024:77"], "etcd Version: 3.1.20");
-        // It was not read at that look: its day began with the first.
+        // The file was not read again, so its entry still expires a day after the first read.
         let mut again = SeenFiles::default();
         again.learn(&member, later, &answer, &seen);
         assert_eq!(again.members, seen.members);

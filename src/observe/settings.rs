@@ -1,18 +1,18 @@
-//! Files that set a member's options, and exact changes to them. Plain data: what was read, and what becomes of it line by
-//! line. Whole texts stay in memory: a plan and a note on a host hold only the lines that change.
+//! Files that set a member's options, and exact line-by-line changes to them. Full texts stay in memory: plans and
+//! marker files on hosts contain only the changed lines.
 
 use serde::{Deserialize, Serialize};
 
 use crate::units::{MemberName, Sha256, Version, is_secret, without_secrets};
 
-/// Format of the note beside a kept file. One that does not match is not acted on.
+/// The format version of the marker file next to a saved settings file. Markers with another version are ignored.
 pub const KEPT_SETTINGS_FORMAT: u32 = 1;
 
-/// Most files of one member that are changed, and most lines of one.
+/// The maximum number of changed files per member, and of changed lines per file.
 pub const MOST_FILES: usize = 4;
 pub const MOST_LINES: usize = 400;
 
-/// Most bytes in them: a change goes to its host as arguments of one script.
+/// The maximum size of the changed lines, because a change is sent to its host as the arguments of one script.
 const MOST_BYTES: usize = 16 * 1024;
 
 /// How a file sets options.
@@ -20,20 +20,20 @@ const MOST_BYTES: usize = 16 * 1024;
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum SettingsKind {
-    /// One argument a line: what the `process` runtime starts a member with.
+    /// One argument per line. The `process` runtime starts a member with these.
     Arguments,
-    /// A unit, or a drop-in of it.
+    /// A unit file or one of its drop-ins.
     Unit,
-    /// A drop-in that quorate makes, for a unit that belongs to a package. Where there is none it is as good as empty, and one
-    /// that would be empty is removed.
+    /// A drop-in that quorate creates for a unit that belongs to a package. A missing one counts as empty, and one that
+    /// would be empty is removed.
     DropIn,
     /// Variables that a unit reads (`EnvironmentFile=`).
     Environment,
-    /// etcd's own, in YAML.
+    /// etcd's YAML config file.
     ConfigFile,
 }
 
-/// A file that sets options of a member, as it was read at this look.
+/// A file that sets a member's options, as this observation read it.
 #[derive(Clone, PartialEq, Eq)]
 pub struct SettingsFile {
     pub path: String,
@@ -41,7 +41,7 @@ pub struct SettingsFile {
     pub text: String,
 }
 
-/// Not the text: it may hold what is nobody's business.
+/// Omits the text, which may contain secrets.
 impl std::fmt::Debug for SettingsFile {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "SettingsFile({:?}, {})", self.path, self.sha256().short())
@@ -54,17 +54,17 @@ impl SettingsFile {
     }
 }
 
-/// Some lines in the place of others.
+/// A range of lines and their replacement.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Hunk {
-    /// Of the first line that goes, or before which something is put; from 1.
+    /// The first line that is removed, or before which lines are inserted, counted from 1.
     pub line: u32,
     pub old: Vec<String>,
     pub new: Vec<String>,
 }
 
-/// The change of one file: what it is before, what it is after, and what differs.
+/// A change to one file: its digests before and after, and the differences.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct FileEdit {
@@ -75,26 +75,27 @@ pub struct FileEdit {
     pub hunks: Vec<Hunk>,
 }
 
-/// What a member's files are changed to, and what its command line is then.
+/// The changes to a member's files, and the resulting command line.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct SettingsChange {
     pub files: Vec<FileEdit>,
-    /// The member's arguments before and after, without the program; secrets are hidden.
+    /// The member's arguments before the change, without the program name. Secrets are redacted here and in `args`.
     pub args_before: Vec<String>,
     pub args: Vec<String>,
 }
 
-/// A file as it was before quorate changed it, kept on the host beside the binary that it belonged to.
+/// A file as it was before quorate changed it, saved on the host next to the binary that it belonged to.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KeptSettings {
     pub format: u32,
     pub member: MemberName,
-    /// The run that changed it: ids sort by time.
+    /// The run that changed it. Run IDs sort by time.
     pub run: String,
-    /// What the member ran with it.
+    /// The version that the member ran with this file.
     pub version: Version,
-    /// Changed alone: no binary goes back with it, and it goes back only where the member does not start with what it became.
+    /// Only the settings changed, so no binary is rolled back with them. They are rolled back only if the member does
+    /// not start with the new settings.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub binary_stayed: bool,
     pub edit: FileEdit,
@@ -103,12 +104,15 @@ pub struct KeptSettings {
 }
 
 impl FileEdit {
-    /// From a file to another text. `Err`: why it is not done, in words.
+    /// Computes the edit that turns the file into `text`. The error explains why the edit is not allowed.
     pub fn of(file: &SettingsFile, text: &str) -> Result<Self, String> {
         let hunks = hunks(&file.text, text);
         let lines = || hunks.iter().flat_map(|hunk| hunk.old.iter().chain(&hunk.new));
         if lines().any(|line| is_secret(line) || without_secrets(line) != *line) {
-            return Err(format!("a line of {} that would change holds a secret, which goes into no plan", file.path));
+            return Err(format!(
+                "a line of {} that would change contains a secret, which cannot be stored in a plan",
+                file.path
+            ));
         }
         if lines().count() > MOST_LINES {
             return Err(format!("more than {MOST_LINES} lines of {} would change", file.path));
@@ -125,7 +129,7 @@ impl FileEdit {
         })
     }
 
-    /// The text after it. `None` where the file is another one than it was made for.
+    /// Returns the edited text, or `None` if `text` is not the file that the edit was made for.
     pub fn apply(&self, text: &str) -> Option<String> {
         let mut rest: Vec<&str> = text.split('\n').collect();
         for hunk in self.hunks.iter().rev() {
@@ -138,7 +142,7 @@ impl FileEdit {
         (Sha256::of(after.as_bytes()) == self.after).then_some(after)
     }
 
-    /// The way back.
+    /// Returns the edit that undoes this one.
     #[must_use]
     pub fn reversed(&self) -> Self {
         let mut moved = 0i64;
@@ -156,7 +160,7 @@ impl FileEdit {
         }
     }
 
-    /// As `diff -u` shows it, without lines that stay.
+    /// Formats the edit as `diff -u` does, without context lines.
     pub fn diff(&self) -> Vec<String> {
         let mut lines = vec![format!("--- {}", self.path), format!("+++ {}", self.path)];
         let mut moved = 0i64;
@@ -200,7 +204,7 @@ fn hunks(old: &str, new: &str) -> Vec<Hunk> {
     let end = (old.len()..old.len(), new.len()..new.len());
     let mut hunks = Vec::new();
     let mut at = (0, 0);
-    // What is between two stretches that are the same is one change, however it was found.
+    // Everything between two equal ranges is one hunk, however the diff algorithm split it.
     for (old_same, new_same) in same.chain([end]) {
         let (gone, come) = (&old[at.0..old_same.start], &new[at.1..new_same.start]);
         if !gone.is_empty() || !come.is_empty() {
@@ -212,7 +216,7 @@ fn hunks(old: &str, new: &str) -> Vec<Hunk> {
     hunks
 }
 
-/// A note as it lies on a host; `None` for what is none, or of another form.
+/// Parses a marker file from a host. Returns `None` if it is invalid or has another format version.
 pub fn read_note(bytes: &[u8]) -> Option<KeptSettings> {
     let note: KeptSettings = serde_json::from_slice(bytes).ok()?;
     let plain = |edit: &FileEdit| edit.path.starts_with('/') && edit.hunks.len() <= MOST_LINES;

@@ -1,8 +1,8 @@
-//! Specifiers such as `%i` and `%H` in a unit's command. Before version 233, systemd reports the command with these unexpanded.
+//! Expands specifiers such as `%i` and `%H` in a unit's command. Before version 233, systemd reports them unexpanded.
 
 use crate::observe::systemd::{Exec, Properties};
 
-/// The command as systemd runs it. The probe adds `Specifier` properties only where systemd has left the expansion to us.
+/// Returns the command as systemd runs it. The probe adds `Specifier` properties only if systemd has not expanded them.
 pub fn expand(exec: Exec, unit: &Properties) -> Exec {
     if unit.all("Specifier").is_empty() {
         return exec;

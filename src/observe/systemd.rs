@@ -1,5 +1,5 @@
-//! What systemd says of a unit, read from the texts of `systemctl show` and `busctl`: its facts, and the command line
-//! and environment that it would start the member with. Pure functions.
+//! Parses the output of `systemctl show` and `busctl` into a unit's facts, and the command line and environment that it
+//! would start the member with. Pure functions.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -7,15 +7,15 @@ use std::ops::Range;
 use crate::observe::inventory::UnitFacts;
 use crate::units::Sha256;
 
-/// A command as a unit names it; variables are not filled in yet.
+/// A unit's command, with variables not yet expanded.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Exec {
     pub path: String,
-    /// Without the program's own name.
+    /// The arguments, without the program name.
     pub args: Vec<String>,
 }
 
-/// `systemctl show`: one property a line; a property may come several times.
+/// The output of `systemctl show`: one property per line. A property may be repeated.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Properties(BTreeMap<String, Vec<String>>);
 
@@ -52,19 +52,19 @@ impl Properties {
             fragment_path: path("FragmentPath"),
             drop_ins: split_words(self.get("DropInPaths")),
             timeout_stop_us: microseconds(self.get("TimeoutStopUSec")),
-            // The probe's own: it asks what hangs on what.
+            // This is not a systemd property. The probe computes it from the unit's dependencies.
             takes_along: self.all("TakesAlong").iter().cloned().collect::<BTreeSet<_>>().into_iter().collect(),
             sha256,
         }
     }
 
-    /// The unit's file and its drop-ins, in the order in which they are read.
+    /// Returns the unit file and its drop-ins, in the order in which they are read.
     pub fn unit_files(&self) -> impl Iterator<Item = String> {
         let fragment = Some(self.get("FragmentPath")).filter(|path| !path.is_empty());
         fragment.map(str::to_owned).into_iter().chain(split_words(self.get("DropInPaths")))
     }
 
-    /// Environment files in the order in which they are read.
+    /// Returns the environment files in the order in which they are read.
     pub fn environment_files(&self) -> Vec<String> {
         let without_flags = |value: &String| match value.rfind(" (ignore_errors=") {
             Some(at) => value[..at].to_owned(),
@@ -74,8 +74,8 @@ impl Properties {
         self.all("EnvironmentFiles").iter().chain(self.all("EnvironmentFile")).map(without_flags).collect()
     }
 
-    /// The command of `ExecStart`, where `busctl` could not be asked. Arguments that hold spaces cannot be told from
-    /// several: such a text is only used where there is no better one.
+    /// Returns the `ExecStart` command. This is only a fallback for when `busctl` is unavailable, because an argument
+    /// with spaces looks like several arguments here.
     pub fn exec_start(&self) -> Option<Exec> {
         let last = self.all("ExecStart").last()?;
         let (path, argv) = last.split_once("path=")?.1.split_once(" ; argv[]=")?;
@@ -85,8 +85,9 @@ impl Properties {
 }
 
 impl Exec {
-    /// What a shell is told to put in its own place: `bash -c "GOMAXPROCS=$(nproc) /usr/bin/etcd --name=\"${ETCD_NAME}\""`, as the
-    /// package of RHEL 7 has it. `None` for every other command, and where the shell has more to do than that.
+    /// Returns the command that a wrapper shell executes, as in the RHEL 7 package: `bash -c "GOMAXPROCS=$(nproc)
+    /// /usr/bin/etcd --name=\"${ETCD_NAME}\""`. Returns `None` for any other command, and if the shell does more than
+    /// that.
     pub fn behind_shell(&self) -> Option<Self> {
         let is_shell = matches!(self.path.rsplit('/').next(), Some("sh" | "bash" | "dash"));
         let [option, text] = self.args.as_slice() else { return None };
@@ -101,7 +102,8 @@ impl Exec {
     }
 }
 
-/// The words of a shell command, with their quotes. `None` if a quote or parenthesis is not closed.
+/// Returns the ranges of the words in a shell command, including their quotes, or `None` if a quote or parenthesis is
+/// not closed.
 pub fn shell_words(text: &str) -> Option<Vec<Range<usize>>> {
     let (mut words, mut start) = (Vec::new(), None);
     let (mut quote, mut depth) = (None, 0usize);
@@ -128,14 +130,14 @@ pub fn is_shell_prefix(word: &str) -> bool {
     word == "exec" || word.split_once('=').is_some_and(|(name, _)| is_variable(name))
 }
 
-/// The variable of a shell word that is only `$X` or `${X}`, without quotes. The shell splits its value into words.
+/// Returns the variable name if a shell word is just an unquoted `$X` or `${X}`. The shell splits its value into words.
 pub fn split_variable(word: &str) -> Option<&str> {
     let name = word.strip_prefix('$')?;
     Some(name.strip_prefix('{').and_then(|name| name.strip_suffix('}')).unwrap_or(name))
         .filter(|name| is_variable(name))
 }
 
-/// A shell word in the notation of [`expanded`]: `$X` is split into words, and `${X}` is not.
+/// Converts a shell word to the notation of [`expanded`]: `$X` is split into words, and `${X}` is not.
 fn as_systemd_word(word: &str) -> String {
     if let Some(name) = split_variable(word) {
         return format!("${name}");
@@ -151,7 +153,7 @@ fn as_systemd_word(word: &str) -> String {
     std::iter::once(first.to_owned()).chain(parts.map(brace)).collect()
 }
 
-/// `1min 30s` as microseconds; `infinity` and what is not a span of time is `None`.
+/// Parses a duration such as `1min 30s` into microseconds. Returns `None` for `infinity` and for invalid text.
 fn microseconds(text: &str) -> Option<u64> {
     let mut total = 0u64;
     for part in text.split_whitespace() {
@@ -172,8 +174,8 @@ fn microseconds(text: &str) -> Option<u64> {
     (!text.trim().is_empty()).then_some(total)
 }
 
-/// `busctl get-property … ExecStart`: `a(sasbttttuii) 1 "/bin/etcd" 3 "/bin/etcd" "--name" "m1" false 0 …`. The last
-/// command is the one that stays. `None` where the text is not of this form.
+/// Parses the output of `busctl get-property … ExecStart`: `a(sasbttttuii) 1 "/bin/etcd" 3 "/bin/etcd" "--name" "m1"
+/// false 0 …`. Returns the last command, which is the one that keeps running, or `None` if the text has another form.
 pub fn exec_of_busctl(text: &str) -> Option<Exec> {
     let mut words = bus_words(text.lines().next()?)?.into_iter();
     if words.next()? != "a(sasbttttuii)" {
@@ -193,7 +195,7 @@ pub fn exec_of_busctl(text: &str) -> Option<Exec> {
     last
 }
 
-/// Words of a `busctl` line: bare, or in double quotes with C escapes.
+/// Splits a `busctl` line into words, which are bare or in double quotes with C escapes.
 fn bus_words(line: &str) -> Option<Vec<String>> {
     let mut words = Vec::new();
     let mut rest = line.trim_start();
@@ -211,7 +213,7 @@ fn bus_words(line: &str) -> Option<Vec<String>> {
     Some(words)
 }
 
-/// A C string up to its closing quote; the text after it.
+/// Parses a C string up to its closing quote, and returns it with the remaining text.
 fn c_string(text: &str) -> Option<(String, &str)> {
     let mut bytes = Vec::new();
     let mut at = text.char_indices();
@@ -243,7 +245,7 @@ fn c_string(text: &str) -> Option<(String, &str)> {
     None
 }
 
-/// `NAME=value` lines of `Environment=`, already unquoted by the probe.
+/// Parses the `NAME=value` lines of `Environment=`, which the probe has already unquoted.
 pub fn variables(text: &str) -> Vec<(String, String)> {
     text.lines()
         .filter_map(|line| line.split_once('='))
@@ -251,7 +253,7 @@ pub fn variables(text: &str) -> Vec<(String, String)> {
         .collect()
 }
 
-/// The same from `busctl`: each line is a C string without its opening quote.
+/// Like [`variables`], for `busctl` output: each line is a C string without its opening quote.
 pub fn variables_of_busctl(text: &str) -> Vec<(String, String)> {
     let variable = |line: &str| {
         let (assignment, _) = c_string(line)?;
@@ -260,7 +262,7 @@ pub fn variables_of_busctl(text: &str) -> Vec<(String, String)> {
     text.lines().filter_map(variable).collect()
 }
 
-/// What is in quotes without them, and what a backslash escapes without that.
+/// Removes quotes and backslash escapes.
 pub fn unquoted(value: &str) -> String {
     let mut out = String::new();
     let mut quote = None;
@@ -269,7 +271,7 @@ pub fn unquoted(value: &str) -> String {
         match (quote, character) {
             (None, '"' | '\'') => quote = Some(character),
             (Some(open), _) if character == open => quote = None,
-            // In double quotes only these are escaped; elsewhere a backslash stays.
+            // Inside double quotes, a backslash only escapes these characters, and is kept before others.
             (Some('"'), '\\') => match characters.next_if(|next| "\"\\`$".contains(*next)) {
                 Some(next) => out.push(next),
                 None => out.push('\\'),
@@ -281,7 +283,7 @@ pub fn unquoted(value: &str) -> String {
     out
 }
 
-/// Later settings of a variable win; the order of the first is kept.
+/// Merges lists of variables. A variable keeps its first position and its last value.
 pub fn merged(lists: impl IntoIterator<Item = Vec<(String, String)>>) -> Vec<(String, String)> {
     let mut merged: Vec<(String, String)> = Vec::new();
     for (name, value) in lists.into_iter().flatten() {
@@ -293,8 +295,8 @@ pub fn merged(lists: impl IntoIterator<Item = Vec<(String, String)>>) -> Vec<(St
     merged
 }
 
-/// Puts variables into a command line as systemd does: `${X}` anywhere in a word stays one word; `$X` as a word of
-/// its own is split at spaces and may vanish; `$$` is a dollar sign. What is not set is empty.
+/// Expands variables in a command line as systemd does. `${X}` anywhere in a word stays one word. `$X` as a whole word
+/// is split at spaces and may vanish. `$$` is a dollar sign. Unset variables are empty.
 pub fn expanded(args: &[String], environment: &[(String, String)]) -> Vec<String> {
     let value =
         |name: &str| environment.iter().find(|(known, _)| known == name).map_or("", |(_, value)| value.as_str());
@@ -337,7 +339,7 @@ fn expanded_word<'a>(word: &str, value: &dyn Fn(&str) -> &'a str) -> String {
     out
 }
 
-/// Splits a variable's value at spaces, with quotes honoured.
+/// Splits a variable's value at spaces, honoring quotes.
 fn split_words(text: &str) -> Vec<String> {
     let mut words = Vec::new();
     let mut word: Option<String> = None;
@@ -357,7 +359,8 @@ fn split_words(text: &str) -> Vec<String> {
     words
 }
 
-/// The D-Bus path of a unit: letters and digits stay, the rest is `_` and two hexadecimal digits.
+/// Returns the D-Bus path of a unit. Letters and digits are kept, and other bytes become `_` and two hexadecimal
+/// digits.
 pub fn object_path(unit: &str) -> String {
     let mut path = String::from("/org/freedesktop/systemd1/unit/");
     for (place, byte) in unit.bytes().enumerate() {
@@ -376,7 +379,7 @@ mod tests {
 
     use super::*;
 
-    /// As systemd 252 of Debian 12 prints it.
+    /// Output of systemd 252 on Debian 12.
     const SHOW: &str = "Type=notify\nRestart=on-failure\nTimeoutStopUSec=1min 30s\nMainPID=312\n\
         ExecStart={ path=/usr/bin/etcd ; argv[]=/usr/bin/etcd --name m1 $ETCD_OPTS ; ignore_errors=no ; start_time=[n/a] ; stop_time=[n/a] ; pid=0 ; code=(null) ; status=0/0 }\n\
         EnvironmentFiles=/etc/default/etcd (ignore_errors=yes)\nEnvironmentFiles=/etc/etcd/more (ignore_errors=no)\n\

@@ -1,16 +1,16 @@
-//! Texts of hosts, made fit for a message.
+//! Sanitizes text from hosts for use in messages.
 
 use crate::units::without_secrets;
 
-/// Most characters of a foreign text that a message shows.
+/// The maximum number of characters of host text that a message shows.
 const SHOWN: usize = 200;
 
-/// One line, cut, secrets hidden, control characters and direction marks escaped.
+/// Returns the text as one truncated line, with secrets redacted and control characters and direction marks escaped.
 pub fn shown(bytes: &[u8]) -> String {
     // No character is longer than four bytes.
     let text = without_secrets(&String::from_utf8_lossy(&bytes[..bytes.len().min(SHOWN * 4)])).trim().to_owned();
     if text.is_empty() {
-        return "nothing was printed".to_owned();
+        return "no output".to_owned();
     }
     let mut out = String::new();
     for character in text.chars().take(SHOWN) {

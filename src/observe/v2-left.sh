@@ -1,12 +1,13 @@
-# What the v2 store still holds of users' own, where no API shows it: NONCE DATA [WAL [hidden]]. The newest raft snapshot has the whole store;
-# what was written and deleted since stands in the log. Says how many keys there are, and the first of them; and the paths
-# in that log that no listing would show. With `hidden`, it reports only those paths.
+# Finds user data that remains in the v2 store when no API can show it. Arguments: NONCE DATA [WAL [hidden]].
+#
+# The newest raft snapshot contains the whole store, and the WAL contains later writes and deletes. Prints the number of
+# keys, the first few keys, and the paths in the WAL that a listing would hide. With `hidden`, prints only those paths.
 main() {
     nonce=$1 data=$2 wal=${3:-$2/member/wal} only=${4:-}
     LC_ALL=C
     export LC_ALL
     newest='' since=0
-    # Names are term and index in hexadecimal of one length: the newest is the last one.
+    # File names are the term and index in fixed-width hexadecimal, so the last one is the newest.
     for file in "$data"/member/snap/????????????????-????????????????.snap; do
         [ ! -f "$file" ] || newest=$file
     done
@@ -14,7 +15,8 @@ main() {
         since=${newest##*-}
         since=$((0x${since%.snap}))
     fi
-    # From the file on that has the first entry after it. The name of a file tells with which entry it begins.
+    # Start at the WAL file that contains the first entry after the snapshot. Each file name contains the index of its
+    # first entry.
     set --
     for file in "$wal"/????????????????-????????????????.wal; do
         [ -f "$file" ] || continue
@@ -30,13 +32,13 @@ main() {
         return
     fi
     kinds='/(1|2/users|2/roles)/'
-    # Keys that expire may be gone: who has some writes SYNC into the log again and again.
+    # Keys with a TTL may have expired. A cluster that has such keys keeps writing SYNC entries to the WAL.
     methods='PUT|POST|DELETE'
     [ $# -eq 0 ] || ! grep -aqzE 'SYNC.$' "$@" 2>/dev/null || methods=DELETE
     {
         [ -z "$newest" ] ||
             grep -aoE "\"Path\":\"${kinds}[^\"]+\",\"CreatedIndex\":[0-9]+,\"ModifiedIndex\":[0-9]+,\"ExpireTime\":\"0001-" "$newest" 2>/dev/null
-        # After the method and the path come the length of the next field, and a quotation mark, which is its tag.
+        # The method and path are followed by the length of the next field and a quotation mark, which is its tag.
         [ $# -eq 0 ] || grep -ahozE "($methods).{2,3}${kinds}[^\"]+" "$@" 2>/dev/null | tr '\n\0' '?\n'
     } | awk '
         {
@@ -46,7 +48,7 @@ main() {
             if (/^DELETE/) gone[path] = NR; else there[path] = NR
         }
         END {
-            # What is below a deleted directory went with it.
+            # Deleting a directory deletes everything under it.
             for (path in there) {
                 above = path
                 while (above != "" && !(above in gone && gone[above] > there[path])) sub(/\/[^\/]*$/, "", above)

@@ -1,7 +1,8 @@
-//! What the v2 store still holds of users' own, where no API shows it: on members that do not serve it, and under hidden names.
+//! Finds user data in the v2 store that no API shows: on members that do not serve v2, and under hidden names.
 //!
-//! A version without that API ends at its start when it finds any (3.6: `detected disallowed custom content in v2store`). The
-//! members' files tell, so that the plan can: `v2-left.sh` reads the newest raft snapshot and the log after it.
+//! A version without the v2 API exits at startup if it finds any (3.6: `detected disallowed custom content in
+//! v2store`). So that the plan can report this, `v2-left.sh` reads each member's newest raft snapshot and the WAL after
+//! it.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,15 +17,16 @@ use crate::units::MemberName;
 
 const SCRIPT: &str = include_str!("v2-left.sh");
 
-/// What the script tells.
+/// The script's findings.
 struct Told {
     left: V2Left,
-    /// Paths with a name that begins with `_`, written since the newest raft snapshot: the probe reads no more than that one.
+    /// Paths with a name that starts with `_`, written after the newest raft snapshot. The probe reads only that
+    /// snapshot.
     hidden: Vec<String>,
 }
 
-/// Asks the hosts of members that answer: one exchange with each, within `deadline`. `nonce` marks the answer. A host that gives none
-/// leaves it unknown.
+/// Searches the hosts of responding members, in one round trip each within `deadline`. `nonce` marks the script's
+/// output. If a host returns nothing, the result stays unknown.
 pub async fn look_up(
     observation: &mut Observation,
     hosts: &BTreeMap<MemberName, Result<Host, String>>,
@@ -84,7 +86,7 @@ async fn ask(
     search: Search,
     (nonce, deadline): (&str, Duration),
 ) -> Option<Told> {
-    let script = Script { name: "look for v2 keys", text: SCRIPT, privilege: Privilege::Elevated, deadline };
+    let script = Script { name: "search for v2 keys", text: SCRIPT, privilege: Privilege::Elevated, deadline };
     let wal = data_dir.wal_dir.as_deref().unwrap_or_default();
     let only = if search == Search::HiddenKeys { "hidden" } else { "" };
     let output = host.script(&script, &[nonce, &data_dir.path, wal, only]).await.ok()?;
@@ -106,7 +108,7 @@ fn read(answer: &str, nonce: &str) -> Option<Told> {
     None
 }
 
-/// The v2 store keeps users' keys below `/1`, and the users and roles of its own below `/2`.
+/// Describes a path of the v2 store, which keeps keys under `/1` and its users and roles under `/2`.
 fn named(path: &str) -> String {
     let shown = |name: &str| format!("{name:?}");
     match path.strip_prefix("/1").or_else(|| path.strip_prefix("/2/")) {
@@ -133,7 +135,7 @@ mod tests {
         read(&String::from_utf8_lossy(&output.stdout), "n0")
     }
 
-    /// An entry of the log as etcd writes it: the tags of method, path and value, each with its length.
+    /// Encodes a WAL entry as etcd does: the tagged method, path and value, each with its length.
     fn entry(method: &str, path: &str) -> Vec<u8> {
         let mut entry = vec![0x08, 0x07, 0x12, u8::try_from(method.len()).unwrap()];
         entry.extend(method.as_bytes());
@@ -173,14 +175,14 @@ mod tests {
             }
         };
         check(0, &[]);
-        // A path of ten letters: its length is the byte that ends a line.
+        // The path has ten characters, so its length byte is a newline.
         file(
             "0000000000000000-0000000000000000.wal",
             &[("PUT", "/0/version"), ("PUT", "/1/1234567"), ("PUT", "/1/gone"), ("DELETE", "/1/gone")],
         );
         check(1, &["\"/1234567\""]);
 
-        // What the snapshot holds counts, but for what expires, and for what was deleted since.
+        // The snapshot's contents count, except for keys that expire or were deleted later.
         let nodes = [
             node("/0/version", NEVER),
             node("/1/dir/a b", NEVER),
@@ -201,10 +203,10 @@ mod tests {
         );
         check(1, &["user \"root\""]);
 
-        // Written to expire, perhaps: nothing is claimed of it.
+        // This key may have a TTL, so it is not counted.
         file("0000000000000003-0000000000000020.wal", &[("PUT", "/1/_né w/a"), ("QGET", "/1/_read"), ("SYNC", "")]);
         check(1, &["user \"root\""]);
-        // But where it would be is told: a member that serves the API can be asked.
+        // Its path is still reported, so that a member that serves the API can be queried.
         assert!(here.iter().all(|shell| left(dir.path(), shell).unwrap().hidden == ["/_né w"]));
     }
 }

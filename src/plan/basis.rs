@@ -1,4 +1,4 @@
-//! Basis: the facts a plan rests on, and what differs when they are looked at again.
+//! Collects the facts that a plan depends on, and compares them with a later observation.
 
 use std::collections::BTreeSet;
 
@@ -7,12 +7,12 @@ use crate::plan::model::{Basis, MemberBasis};
 use crate::plan::survey::{Standing, Survey, Surveyed};
 use crate::units::{Sha256, Version};
 
-/// The facts of one look.
+/// Returns the basis for one observation.
 pub fn of(inventory: &Inventory) -> Basis {
     let survey = Survey::of(inventory);
     let mut member_list = survey.serving_together().next().map(|(_, etcd)| etcd.members.clone()).unwrap_or_default();
     member_list.sort();
-    // Client URLs are announced anew at each start, in any order: they are no part of who is a member.
+    // A member advertises its client URLs at each start, in any order, so the order is not a membership change.
     for member in &mut member_list {
         member.client_urls.sort();
     }
@@ -27,7 +27,7 @@ pub fn of(inventory: &Inventory) -> Basis {
 
 fn member_basis(member: &Surveyed<'_>) -> MemberBasis {
     let facts = member.facts();
-    // Of one that answers, etcd says it.
+    // A member that responds reports its IDs itself.
     let silent = facts.filter(|_| member.etcd().is_none());
     MemberBasis {
         host: member.view.host_label.clone(),
@@ -56,12 +56,13 @@ fn member_basis(member: &Surveyed<'_>) -> MemberBasis {
     }
 }
 
-/// A member is not made over another build.
+/// Returns the digest of a binary already installed for an absent member. A member is never created over a different
+/// build.
 fn in_place(member: &Surveyed<'_>) -> Option<Sha256> {
     member.host().and_then(|host| host.binary_without_member.as_ref()).and_then(|binary| binary.sha256)
 }
 
-/// `None` for a member without any.
+/// Returns the digest of the member's certificates and keys, or `None` if it has none.
 fn certificates(facts: &MemberFacts) -> Option<Sha256> {
     use sha2::Digest as _;
     let mut hash = sha2::Sha256::new();
@@ -82,21 +83,21 @@ fn next_start(next: &NextStart) -> Sha256 {
     Sha256::of(set.concat().as_bytes())
 }
 
-/// `None` where no file could be read.
+/// Returns the digest of the member's settings files, or `None` if none could be read.
 fn settings(facts: &MemberFacts) -> Option<Sha256> {
     let each = facts.files.iter().map(|file| format!("{:?} {}\n", file.path, file.sha256()));
     (!facts.files.is_empty()).then(|| Sha256::of(each.collect::<String>().as_bytes()))
 }
 
-/// What is no longer as it was, one sentence each; empty when the plan still holds.
+/// Returns one sentence for each fact that changed. The plan is still valid if the list is empty.
 pub fn differences(planned: &Basis, now: &Basis) -> Vec<String> {
     let mut found = Vec::new();
     let mut compare = |what: &str, before: String, after: String| {
         if before != after {
-            found.push(format!("{what} was {before}, is {after}"));
+            found.push(format!("{what} was {before}, is now {after}"));
         }
     };
-    compare("the cluster's id", shown(planned.cluster_id), shown(now.cluster_id));
+    compare("the cluster ID", shown(planned.cluster_id), shown(now.cluster_id));
     compare("the cluster version", shown(planned.cluster_version), shown(now.cluster_version));
     compare("the member list", listed(planned), listed(now));
     let names: BTreeSet<_> = planned.members.keys().chain(now.members.keys()).collect();
@@ -112,11 +113,11 @@ pub fn differences(planned: &Basis, now: &Basis) -> Vec<String> {
         let mut field = |what: &str, before: String, after: String| compare(&format!("{name}: {what}"), before, after);
         field("host", before.host.clone(), after.host.clone());
         field("architecture", before.arch.clone(), after.arch.clone());
-        // Of one that serves no more the rest is not known, which says nothing.
+        // The other facts are unknown for a member that stopped serving, so comparing them would only add noise.
         if before.member_id.is_some() && after.member_id.is_none() {
-            field("state", "serving".to_owned(), "down, or it does not answer".to_owned());
+            field("state", "serving".to_owned(), "down or unresponsive".to_owned());
         } else {
-            field("member id", shown(before.member_id), shown(after.member_id));
+            field("member ID", shown(before.member_id), shown(after.member_id));
             field("version", shown(before.server_version.as_ref()), shown(after.server_version.as_ref()));
             field("running binary", short(before.running_sha256), short(after.running_sha256));
         }
@@ -124,40 +125,46 @@ pub fn differences(planned: &Basis, now: &Basis) -> Vec<String> {
         field("binary", short(before.binary_sha256), short(after.binary_sha256));
         field("options", short(before.options_sha256), short(after.options_sha256));
         if before.next_start_sha256 != after.next_start_sha256 {
-            let of = |digest: Option<Sha256>| digest.map_or_else(|| "as it runs".to_owned(), |digest| digest.short());
-            field("what its next start will use", of(before.next_start_sha256), of(after.next_start_sha256));
+            let of = |digest: Option<Sha256>| {
+                digest.map_or_else(|| "the same as running".to_owned(), |digest| digest.short())
+            };
+            field("configuration for the next start", of(before.next_start_sha256), of(after.next_start_sha256));
         }
         let paths = |paths: &[String]| if paths.is_empty() { "nothing".to_owned() } else { paths.join(" and ") };
-        field("what its account may not use", paths(&before.denied), paths(&after.denied));
+        field("what its account cannot access", paths(&before.denied), paths(&after.denied));
         field("unit file", short(before.unit_sha256), short(after.unit_sha256));
         if before.certificates_sha256.is_some() {
-            field("certificates and keys", short(before.certificates_sha256), short(after.certificates_sha256));
+            field(
+                "digest of its certificates and keys",
+                short(before.certificates_sha256),
+                short(after.certificates_sha256),
+            );
         }
         if before.settings_sha256.is_some() {
-            field("files that set its options", short(before.settings_sha256), short(after.settings_sha256));
+            field("digest of its settings files", short(before.settings_sha256), short(after.settings_sha256));
         }
         if before.replacing_sha256 != after.replacing_sha256 {
             let of = |digest: Option<Sha256>| digest.map_or_else(|| "none".to_owned(), |digest| digest.short());
-            field("the note of a replacement of its data", of(before.replacing_sha256), of(after.replacing_sha256));
+            field("data replacement marker", of(before.replacing_sha256), of(after.replacing_sha256));
         }
         field("data directory", shown(before.data_dir.as_ref()), shown(after.data_dir.as_ref()));
         if let (Some(before), Some(after)) = (before.has_data, after.has_data) {
-            field("data in it", yes_no(before), yes_no(after));
+            field("data present", yes_no(before), yes_no(after));
         }
         if before.member_id.is_none() && after.member_id.is_none() {
-            field("the cluster that its data is of", shown(before.data_of), shown(after.data_of));
-            field("the member that its data is of", shown(before.data_of_member), shown(after.data_of_member));
+            field("cluster ID of its data", shown(before.data_of), shown(after.data_of));
+            field("member ID of its data", shown(before.data_of_member), shown(after.data_of_member));
         }
     }
     found
 }
 
 fn shown<T: std::fmt::Display>(value: Option<T>) -> String {
-    value.map_or_else(|| "not known".to_owned(), |value| value.to_string())
+    value.map_or_else(|| "unknown".to_owned(), |value| value.to_string())
 }
 
 fn short(digest: Option<crate::units::Sha256>) -> String {
-    digest.map_or_else(|| "not known".to_owned(), |digest| format!("sha256 {}", digest.short()))
+    digest.map_or_else(|| "unknown".to_owned(), |digest| format!("sha256 {}", digest.short()))
 }
 
 fn yes_no(value: bool) -> String {

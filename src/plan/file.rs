@@ -1,7 +1,7 @@
-//! Saved plans: `plan -out FILE` writes one, `show FILE` and `apply FILE` read it back.
+//! Saved plans: `plan -out FILE` writes one, and `show FILE` and `apply FILE` read it.
 //!
-//! The file is one JSON object: what it is, its format, the digest of the plan, the plan. A file in any other shape
-//! is refused, and each wrong shape has its own message, because each has its own fix.
+//! The file is one JSON object with a type, a format version, the plan's digest and the plan. Each kind of malformed
+//! file has its own error, because each has its own fix.
 
 use std::io::Read as _;
 use std::os::unix::fs::FileTypeExt as _;
@@ -14,66 +14,69 @@ use crate::atomic_file::{self, Kind};
 use crate::plan::model::{PLAN_FORMAT, Plan};
 use crate::units::{Bytes, Sha256};
 
-/// What stands in `type`.
+/// The value of the `type` field.
 const FILE_TYPE: &str = "quorate-plan";
-/// A plan of a hundred members with all their options is below one megabyte.
+/// The size limit of a plan file. A plan for 100 members with all their options is under 1 MB.
 const LARGEST_FILE: Bytes = Bytes::mebi(64);
 
-/// Why a saved plan cannot be used, or could not be saved.
+/// An error in loading or saving a plan.
 #[derive(Debug, thiserror::Error)]
 pub enum PlanFileError {
-    #[error("{}: cannot be read: {source}", path.display())]
+    #[error("{}: cannot read the file: {source}", path.display())]
     Read { path: PathBuf, source: std::io::Error },
-    #[error("{}: cannot be written: {source}", path.display())]
+    #[error("{}: cannot write the file: {source}", path.display())]
     Write { path: PathBuf, source: std::io::Error },
-    #[error("{}: cannot be written: it is {what}, and only a file is replaced", path.display())]
+    #[error("{}: cannot write the file: the path is {what}, not a regular file", path.display())]
     NotAFile { path: PathBuf, what: &'static str },
-    #[error("{}: {what}: no plan is written there", path.display())]
+    #[error("{}: cannot save the plan here: {what}", path.display())]
     NotForPlans { path: PathBuf, what: &'static str },
-    #[error("{}: the plan cannot be saved: {reason}", path.display())]
+    #[error("{}: cannot save the plan: {reason}", path.display())]
     Unsaveable { path: PathBuf, reason: String },
-    #[error("{}: the file is empty: no plan was saved to it", path.display())]
+    #[error("{}: the file is empty, not a saved plan", path.display())]
     Empty { path: PathBuf },
-    #[error("{}: the file is larger than {LARGEST_FILE}: it is not a saved plan", path.display())]
+    #[error("{}: the file is larger than {LARGEST_FILE}, too large to be a saved plan", path.display())]
     TooLarge { path: PathBuf },
-    #[error("{}: the file is cut short: it ends in the middle, after line {line}, column {column}", path.display())]
+    #[error("{}: the file is truncated at line {line}, column {column}", path.display())]
     CutShort { path: PathBuf, line: usize, column: usize },
-    #[error("{}: the file is not a saved plan: it is not JSON ({reason})", path.display())]
+    #[error("{}: the file is not a saved plan: invalid JSON ({reason})", path.display())]
     NotJson { path: PathBuf, reason: String },
     #[error("{}: the file is JSON, but not a saved plan: {reason}", path.display())]
     NotAPlan { path: PathBuf, reason: String },
     #[error(
-        "{}: the plan has format {seen}, which is older than {PLAN_FORMAT}, the one that this quorate reads",
+        "{}: plan format {seen} is too old; this version of quorate reads format {PLAN_FORMAT}",
         path.display()
     )]
     OlderFormat { path: PathBuf, seen: u64 },
     #[error(
-        "{}: the plan has format {seen}, which is newer than {PLAN_FORMAT}, the one that this quorate reads",
+        "{}: plan format {seen} is too new; this version of quorate reads format {PLAN_FORMAT}",
         path.display()
     )]
     NewerFormat { path: PathBuf, seen: u64 },
-    #[error("{}: the plan is damaged: {reason}", path.display())]
+    #[error("{}: the plan is corrupt: {reason}", path.display())]
     Damaged { path: PathBuf, reason: String },
     #[error(
-        "{}: the plan was edited after it was saved: its digest is {is}, the file says {says}",
+        "{}: the plan was edited after it was saved: its digest is {is}, but the file records {says}",
         path.display()
     )]
     Edited { path: PathBuf, is: Sha256, says: Sha256 },
 }
 
 impl PlanFileError {
-    /// What to do about it.
+    /// Returns the hint for this error.
     #[must_use]
     pub fn fix(&self) -> &'static str {
         match self {
             Self::Read { .. } | Self::Write { .. } => "check the path and its permissions",
             Self::NotAFile { .. } | Self::NotForPlans { .. } => {
-                "name a file that is not there yet, such as -out=new.plan"
+                "choose a file that does not exist yet, such as -out=new.plan"
             }
             Self::Unsaveable { .. } => "apply without saving: `quorate apply`",
-            Self::NewerFormat { .. } => "use the quorate that made it, or make a new plan: `quorate plan -out=FILE`",
+            Self::NewerFormat { .. } => {
+                "use the version of quorate that saved it, or make a new plan: `quorate plan -out=FILE`"
+            }
             Self::NotJson { .. } | Self::NotAPlan { .. } | Self::TooLarge { .. } => {
-                "name a file that `quorate plan -out=FILE` wrote; to apply a spec in a folder: quorate -chdir=FOLDER apply"
+                "pass a file saved by `quorate plan -out=FILE`; to apply the spec in a directory, run: quorate \
+                 -chdir=DIR apply"
             }
             Self::Empty { .. }
             | Self::CutShort { .. }
@@ -90,13 +93,13 @@ impl PlanFileError {
 pub(crate) struct Envelope<'a> {
     r#type: &'static str,
     format: u32,
-    /// Of `plan` as it stands in the file. A plan that was edited is refused.
+    /// The digest of `plan` as stored in the file, so that an edited plan is refused.
     sha256: Sha256,
     plan: &'a Plan,
 }
 
-/// Saves a plan: only for its owner to read, and never half-written under its name. A link is followed, and stays. What
-/// is no file (a device, a pipe) is never put away for one.
+/// Saves a plan atomically, readable only by its owner. A symlink is followed and kept. A device or pipe is never
+/// replaced.
 pub fn save(plan: &Plan, path: &Path) -> Result<(), PlanFileError> {
     let unsaveable = |reason: String| PlanFileError::Unsaveable { path: path.to_owned(), reason };
     let envelope = Envelope { r#type: FILE_TYPE, format: plan.format, sha256: plan.digest(), plan };
@@ -106,36 +109,38 @@ pub fn save(plan: &Plan, path: &Path) -> Result<(), PlanFileError> {
     write(&text, path)
 }
 
-/// Only an older plan is replaced, or an empty file, as `mktemp` makes one: not the spec, whose name is easily typed here.
+/// Checks that `path` is new, a saved plan, or an empty file such as `mktemp` creates. This protects the spec, whose
+/// name is easy to type here by mistake.
 pub fn check_place(path: &Path) -> Result<(), PlanFileError> {
     let refused = |what| Err(PlanFileError::NotForPlans { path: path.to_owned(), what });
     if crate::units::has_extension(path, "hcl") {
-        return refused("by its name it is a spec, and would be read as one");
+        return refused("a file with the .hcl extension would be read as a spec");
     }
-    // What cannot be read is told when it is written.
+    // If the path cannot be read, the write reports the error.
     let there = match target(path).and_then(|target| read_bounded(&target)) {
         Ok(there) => there,
-        Err(PlanFileError::TooLarge { .. }) => return refused("the file there is no saved plan"),
+        Err(PlanFileError::TooLarge { .. }) => return refused("the existing file is not a saved plan"),
         Err(_) => return Ok(()),
     };
     let is_plan = |file: &Value| file.get("type").and_then(Value::as_str) == Some(FILE_TYPE);
-    // Also one that was cut short.
+    // A truncated plan counts too.
     let begins = there.starts_with(format!("{{\"type\":\"{FILE_TYPE}\"").as_bytes());
     if there.is_empty() || begins || serde_json::from_slice(&there).as_ref().is_ok_and(is_plan) {
         Ok(())
     } else {
-        refused("the file there is no saved plan")
+        refused("the existing file is not a saved plan")
     }
 }
 
-/// Writes any file as a plan is saved: whole or not at all, for its owner alone, through a link, never in place of a device.
+/// Writes any file the way a plan is saved: atomically, readable only by its owner, following symlinks, and never
+/// replacing a device.
 pub fn write(bytes: &[u8], path: &Path) -> Result<(), PlanFileError> {
     let target = target(path)?;
     atomic_file::write(&target, bytes, Kind::Private)
         .map_err(|source| PlanFileError::Write { path: path.to_owned(), source })
 }
 
-/// The file that is written, or replaced.
+/// Resolves `path` to the regular file to create or replace.
 fn target(path: &Path) -> Result<PathBuf, PlanFileError> {
     let failed = |source| PlanFileError::Write { path: path.to_owned(), source };
     let kind = match path.symlink_metadata() {
@@ -147,7 +152,7 @@ fn target(path: &Path) -> Result<PathBuf, PlanFileError> {
     let what = if kind.is_file() {
         return path.canonicalize().map_err(failed);
     } else if kind.is_dir() {
-        "a folder"
+        "a directory"
     } else if kind.is_char_device() || kind.is_block_device() {
         "a device"
     } else if kind.is_fifo() {
@@ -158,7 +163,7 @@ fn target(path: &Path) -> Result<PathBuf, PlanFileError> {
     Err(PlanFileError::NotAFile { path: path.to_owned(), what })
 }
 
-/// Reads a saved plan, and checks that it is the one that was saved.
+/// Reads a saved plan and verifies its digest.
 pub fn load(path: &Path) -> Result<Plan, PlanFileError> {
     let bytes = read_bounded(path)?;
     let owned = || path.to_owned();
@@ -175,7 +180,7 @@ pub fn load(path: &Path) -> Result<Plan, PlanFileError> {
     let not_a_plan = |reason: String| PlanFileError::NotAPlan { path: owned(), reason };
     match envelope.get("type").and_then(Value::as_str) {
         Some(FILE_TYPE) => {}
-        // What `show -json` prints is made for other programs.
+        // For example the output of `show -json`, which is meant for other programs.
         Some(other) => return Err(not_a_plan(format!("its type is \"{other}\", not \"{FILE_TYPE}\""))),
         None => return Err(not_a_plan(format!("it has no \"type\": \"{FILE_TYPE}\""))),
     }
@@ -188,28 +193,28 @@ pub fn load(path: &Path) -> Result<Plan, PlanFileError> {
         .ok_or_else(|| damaged("it has no \"sha256\"".to_owned()))?;
     let raw = envelope.get_mut("plan").map(Value::take).ok_or_else(|| damaged("it has no \"plan\"".to_owned()))?;
     let plan: Plan = serde_json::from_value(raw.clone()).map_err(|error| damaged(error.to_string()))?;
-    // The stored bytes are what was hashed, whichever release wrote them. Serializing again only serves a file that a tool
-    // such as jq has reformatted.
+    // The digest covers the stored bytes, whichever release wrote them. The digest of the re-serialized plan is a
+    // fallback for a file that a tool such as jq has reformatted.
     let is = plan.digest();
     if stored_plan(&bytes).map(Sha256::of) != Some(says) && is != says {
         return Err(PlanFileError::Edited { path: owned(), is, says });
     }
     let understood = serde_json::to_value(&plan).map_err(|error| damaged(error.to_string()))?;
     if !is_subset(&raw, &understood) {
-        return Err(damaged("it holds a field or value that this version of quorate does not know".to_owned()));
+        return Err(damaged("it has a field or value that this version of quorate does not recognize".to_owned()));
     }
     Ok(plan)
 }
 
-/// The bytes of the plan in a file as [`save`] writes it, where `plan` is the last key.
+/// Returns the bytes of the plan in a file written by [`save`], where `plan` is the last key.
 fn stored_plan(file: &[u8]) -> Option<&[u8]> {
     const KEY: &[u8] = b",\"plan\":";
     let start = memchr::memmem::find(file, KEY)? + KEY.len();
     file[start..].trim_ascii_end().strip_suffix(b"}")
 }
 
-/// Whether nothing in `stored` was lost by reading it. `understood` may have more keys: defaults of fields that were added
-/// after the plan was saved.
+/// Returns whether deserializing `stored` lost nothing. The second value may have more keys: the defaults of fields
+/// added after the plan was saved.
 pub(crate) fn is_subset(stored: &Value, understood: &Value) -> bool {
     match (stored, understood) {
         (Value::Object(stored), Value::Object(understood)) => {
@@ -267,7 +272,7 @@ mod tests {
     fn load_changed(change: impl FnOnce(String) -> String) -> PlanFileError {
         let saved = saved();
         let changed = change(saved.text.clone());
-        assert_ne!(changed, saved.text, "the change changes nothing");
+        assert_ne!(changed, saved.text, "the edit did not change the file");
         std::fs::write(&saved.path, changed).unwrap();
         load(&saved.path).unwrap_err()
     }
@@ -300,7 +305,7 @@ mod tests {
     fn what_is_no_file_is_left_there() {
         let plan = fixtures::upgrade();
         let error = save(&plan, Path::new("/dev/null")).unwrap_err();
-        assert!(error.to_string().contains("it is a device"), "{error}");
+        assert!(error.to_string().contains("the path is a device"), "{error}");
         let dir = tempfile::tempdir().unwrap();
         let socket = dir.path().join("socket");
         let _listener = std::os::unix::net::UnixListener::bind(&socket).unwrap();

@@ -1,13 +1,15 @@
-//! What of etcd a rule of quorate's own rests on: the versions that it matters for, and the pages or binaries that say so.
+//! The etcd facts behind quorate's built-in rules: the versions that each rule applies to, and the documents or
+//! binaries that support it.
 
 use serde::Serialize;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Grounds {
-    /// Versions of etcd that it matters for, as facts have them: `3.6+`.
+    /// The etcd versions that the rule applies to, in the notation of the knowledge files, such as `3.6+`.
     pub versions: &'static str,
-    /// As facts have them: `KIND REFERENCE`. Empty: it is quorate's own caution, and no page of etcd asks for it.
+    /// The sources, as `KIND REFERENCE`. Empty if the rule is quorate's own precaution and no etcd document requires
+    /// it.
     pub sources: &'static [&'static str],
 }
 
@@ -22,7 +24,7 @@ const MEMBERSHIP: &str = "doc v3.6/op-guide/runtime-configuration.md";
 const FAILURES: &str = "doc v3.6/op-guide/failures.md";
 const EACH_OPTION: &str = "observed 2.1.1 to 3.7.1, each option on each binary";
 
-/// Rules by what they have in common.
+/// The rules, grouped by their versions and sources.
 const GROUNDS: &[(&[&str], Grounds)] = &[
     (
         &[
@@ -75,7 +77,7 @@ const GROUNDS: &[(&[&str], Grounds)] = &[
     (&["let-in", "trial-let-in"], Grounds { versions: "2.1+", sources: &["doc v3.6/op-guide/authentication/rbac.md"] }),
 ];
 
-/// What the rule of this name rests on.
+/// Returns the versions and sources of the rule called `name`.
 #[must_use]
 pub fn of(name: &str) -> Grounds {
     GROUNDS.iter().find(|(names, _)| names.contains(&name)).map_or(OWN, |(_, grounds)| *grounds)
@@ -91,7 +93,7 @@ mod tests {
     fn each_is_of_one_rule_that_is_there_and_its_sources_are_sources() {
         let names: Vec<&str> = GROUNDS.iter().flat_map(|(names, _)| *names).copied().collect();
         for (place, name) in names.iter().enumerate() {
-            assert!(!names[..place].contains(name), "{name} twice");
+            assert!(!names[..place].contains(name), "{name} is listed twice");
             let is_of_drift = drift::RULES.iter().any(|rule| rule.name == *name);
             assert!(rules::find(name).is_some() || is_of_drift, "there is no rule {name}");
         }

@@ -1,5 +1,5 @@
-//! What quorate left behind that somebody may still need: which runs, and with them which backups, rollback points and
-//! kept binaries. Pure: decided from what is known of the runs and what was found.
+//! Decides which past runs are still needed, and so which of their backups, rollback points and binaries must be kept.
+//! Performs no I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,28 +7,28 @@ use crate::plan::model::{Action, Kind, Operation, Plan};
 use crate::runtime::{Leftover, LeftoverKind};
 use crate::units::{MemberName, Version};
 
-/// One run of one cluster, as far as it can be read.
+/// A past run of one cluster, to the extent that it is readable.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PastRun {
     pub id: String,
     pub did: Did,
-    /// The version before it.
+    /// The version before the run.
     pub from: Option<Version>,
-    /// The backup that it restores.
+    /// The backup that the run restores.
     pub restores: Option<String>,
     pub succeeded: bool,
 }
 
-/// What a run did to its cluster, or was to do.
+/// What a run did, or was planned to do, to its cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Did {
-    /// Binaries or data were changed, or may have been: there is a way back from it.
+    /// The run changed binaries or data, or may have, so it can be rolled back.
     Change,
-    /// Members that were down were started, as they were: from that there is no way back, and to that of the run before it
-    /// nothing is added.
+    /// The run only started stopped members, unchanged. It has no rollback and does not affect the rollback of the
+    /// previous run.
     Start,
     Nothing,
-    /// It cannot be read: it is taken for one that changed the cluster.
+    /// The run is unreadable and is assumed to have changed the cluster.
     NotKnown,
 }
 
@@ -50,7 +50,7 @@ impl Did {
         };
         match plan.kind {
             Kind::Backup | Kind::NothingToDo => Self::Nothing,
-            // What it gave up had changed nothing.
+            // The canceled replacement had not changed anything yet.
             _ if plan.steps().all(|step| matches!(step.action, Action::EndReplacement { gives_up: Some(_), .. })) => {
                 Self::Nothing
             }
@@ -68,35 +68,36 @@ impl PastRun {
     }
 }
 
-/// Runs that may still be needed, by id, and why.
+/// The IDs of the runs that may still be needed, with the reason for each.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct NeededRuns {
     pub why: BTreeMap<String, String>,
-    /// The versions before them: what a rollback swaps back to.
+    /// The versions before those runs, which a rollback would return to.
     pub versions: BTreeSet<Version>,
 }
 
-/// The runs of the last change: the newest that succeeded, and those before it that did not and that it went on from; and
-/// all that came after it and did not succeed, with the backups that these restore. Takes no more of `newest_first` than tells
-/// that.
+/// Returns the runs that belong to the last change: the latest successful run, the unsuccessful runs before it that it
+/// continued, and all unsuccessful runs after it, with the backups that those restore. Consumes no more of
+/// `newest_first` than necessary.
 pub fn needed_runs(newest_first: impl IntoIterator<Item = PastRun>) -> NeededRuns {
     let mut needed = NeededRuns::default();
     let mut last_change: Option<String> = None;
     for run in newest_first {
         let why = match (&last_change, run.did) {
-            // Whether a start has finished what was cut off before it nobody has to know: what came before is kept as well.
+            // It does not matter whether a start finished an interrupted run, because the earlier runs are kept either
+            // way.
             (_, Did::Nothing | Did::Start) => continue,
             (Some(_), _) if run.succeeded => break,
-            (_, Did::NotKnown) => "its run cannot be read: it may be one that goes on from here".to_owned(),
+            (_, Did::NotKnown) => "its run is unreadable and may still have to be continued".to_owned(),
             (None, _) if run.succeeded => {
                 last_change = Some(run.id.clone());
-                "the way back of the last run that changed the cluster".to_owned()
+                "needed to roll back the last run that changed the cluster".to_owned()
             }
-            (Some(last), _) => format!("the way back of run {last}, which finished what it began"),
+            (Some(last), _) => format!("needed to roll back run {last}, which finished this run's work"),
             (None, _) => "its run has not finished".to_owned(),
         };
         if let Some(backup) = run.restores.filter(|_| !run.succeeded && last_change.is_none()) {
-            needed.why.insert(backup, format!("run {} restores it, and has not finished", run.id));
+            needed.why.insert(backup, format!("run {} is restoring it and has not finished", run.id));
         }
         needed.why.insert(run.id, why);
         needed.versions.extend(run.from);
@@ -104,39 +105,39 @@ pub fn needed_runs(newest_first: impl IntoIterator<Item = PastRun>) -> NeededRun
     needed
 }
 
-/// How much is cleaned.
+/// How much to clean up.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Extent {
-    /// What nobody can need any more.
+    /// Only what is no longer needed.
     Usual,
     /// Also what a rollback of the last upgrade would need.
     All,
 }
 
-/// What is known when leftovers are judged.
+/// The facts that decide which leftovers are kept.
 #[derive(Debug)]
 pub struct Known<'a> {
     pub needed: &'a NeededRuns,
-    /// All runs of this cluster that are kept here, by id: what others made, quorate with another state, or under another name, knows.
+    /// The IDs of this cluster's runs in this state directory. Any other run belongs to another state directory or
+    /// cluster name.
     pub own: &'a BTreeSet<String>,
-    /// What members run, and what is declared.
+    /// The running and declared versions.
     pub versions: &'a BTreeSet<Version>,
-    /// Members of which data is being replaced: what finishes that is needed, on all hosts.
+    /// The members whose data is being replaced. Everything needed to finish that is kept on all hosts.
     pub being_replaced: &'a BTreeSet<MemberName>,
-    /// Members run different versions, or may: the way back stays, whatever is asked for.
+    /// Members run, or may run, different versions. Rollback data is then kept regardless of `extent`.
     pub is_mixed: bool,
-    /// Members on whose host another etcd lives that may use the same store.
+    /// The members whose host has another etcd that may use the same store.
     pub shared_store: &'a BTreeSet<MemberName>,
     pub extent: Extent,
 }
 
-/// Why something stays; `None` when it may go.
+/// Returns the reason to keep a leftover, or `None` if it can be removed.
 pub fn why_kept(member: &MemberName, left: &Leftover, known: &Known<'_>) -> Option<String> {
     let usual = known.extent == Extent::Usual || known.is_mixed;
     let of_run = |run: &str| {
         let of_another = || {
-            "of a run that quorate did with another state, or under another name: whether it is needed is known there"
-                .to_owned()
+            "belongs to a run from another state directory or cluster name, so it may still be needed there".to_owned()
         };
         let why = known.needed.why.get(run).cloned().or_else(|| (!known.own.contains(run)).then(of_another));
         why.filter(|_| usual)
@@ -144,15 +145,15 @@ pub fn why_kept(member: &MemberName, left: &Leftover, known: &Known<'_>) -> Opti
     if let Some(first) = known.being_replaced.first()
         && !matches!(left.kind, LeftoverKind::Part | LeftoverKind::Note | LeftoverKind::Unknown)
     {
-        return Some(format!("the data of {first} is being replaced: finish that first"));
+        return Some(format!("the data of {first} is being replaced; finish that first"));
     }
     match &left.kind {
         LeftoverKind::UsedRelease => Some("a member runs from it".to_owned()),
         LeftoverKind::Release { version } if known.versions.contains(version) => {
-            Some("the version that runs, or is declared".to_owned())
+            Some("the running or declared version".to_owned())
         }
         LeftoverKind::Release { version } if known.needed.versions.contains(version) && usual => {
-            Some("the way back: the version before the last upgrade".to_owned())
+            Some("the version before the last upgrade, needed for a rollback".to_owned())
         }
         LeftoverKind::Release { .. } if known.shared_store.contains(member) && usual => {
             Some("another etcd on this host may need it".to_owned())
@@ -161,8 +162,10 @@ pub fn why_kept(member: &MemberName, left: &Leftover, known: &Known<'_>) -> Opti
         LeftoverKind::RollbackPoint { run, .. } | LeftoverKind::Replaced { run } | LeftoverKind::Incoming { run } => {
             of_run(run)
         }
-        LeftoverKind::Note => Some("it says that data is being replaced".to_owned()),
-        LeftoverKind::Unknown => Some("it bears quorate's name, but this quorate does not know what it is".to_owned()),
+        LeftoverKind::Note => Some("marks a data replacement in progress".to_owned()),
+        LeftoverKind::Unknown => {
+            Some("named like a quorate file, but this version of quorate does not recognize it".to_owned())
+        }
     }
 }
 
@@ -193,16 +196,16 @@ mod tests {
         assert_eq!(ids(&runs), ["d", "e"]);
         let mut read = 0;
         needed_runs(runs.into_iter().inspect(|_| read += 1));
-        assert_eq!(read, 5, "no more is read than tells it");
+        assert_eq!(read, 5, "only the necessary runs are read");
     }
 
-    /// A member that died, or all of them, is started again by the next `apply`: the upgrade before that stays the last change.
+    /// The next `apply` restarts members that died. The upgrade before it still counts as the last change.
     #[test]
     fn members_that_were_only_started_take_no_way_back_away() {
         let (start, change) =
             (|id, succeeded| run(id, Did::Start, succeeded), |id, succeeded| run(id, Did::Change, succeeded));
         assert_eq!(ids(&[start("d", true), start("c", true), change("b", true), change("a", true)]), ["b"]);
-        // In the middle of a rung as well.
+        // The same holds in the middle of a rung.
         assert_eq!(ids(&[start("d", true), start("c", true), change("b", false), change("a", true)]), ["a", "b"]);
         let of = |plan: &Plan| PastRun::new("x", Some(plan), true).did;
         assert_eq!(of(&crate::view::testing::fixtures::upgrade()), Did::Change);
@@ -220,7 +223,7 @@ mod tests {
         let unreadable = PastRun::new("x", None, false);
         assert_eq!(ids(std::slice::from_ref(&unreadable)), ["x"]);
         let why = &needed_runs([unreadable, run("a", Change, true)]).why["x"];
-        assert_eq!(why, "its run cannot be read: it may be one that goes on from here");
+        assert_eq!(why, "its run is unreadable and may still have to be continued");
         assert_eq!(ids(&[]), Vec::<String>::new());
     }
 
@@ -271,7 +274,7 @@ mod tests {
             let kept = |extent, is_mixed| kept(kind.clone(), extent, is_mixed).is_some();
             assert_eq!(kept(Extent::Usual, false), usual, "{kind:?}");
             assert_eq!(kept(Extent::All, false), all, "{kind:?}, all");
-            // In the middle of a rung the way back stays.
+            // Rollback data is kept in the middle of a rung.
             assert_eq!(kept(Extent::All, true), usual, "{kind:?}, all, while versions are mixed");
         }
     }
@@ -306,7 +309,7 @@ mod tests {
             LeftoverKind::Release { version: "3.1.20".parse().unwrap() },
         ] {
             assert!(why_kept(&m1, &left(kind.clone()), &known).is_some());
-            // What finishes it is needed on the other hosts as well.
+            // Finishing the replacement needs these on the other hosts too.
             assert!(why_kept(&m2, &left(kind), &known).is_some());
         }
         assert_eq!(why_kept(&m1, &left(LeftoverKind::Part), &known), None);

@@ -1,9 +1,9 @@
-//! Plan: decides. (what is declared, what was seen, what is known, which releases are at hand) -> a [`model::Plan`],
-//! or every reason why not.
+//! The planner. Turns the spec, the inventory, the knowledge and the available releases into a [`model::Plan`], or
+//! returns every reason to refuse.
 //!
-//! A pure function: no I/O, no clock, no randomness; the same input gives the same bytes. All decisions are made
-//! here; [`crate::execute`] makes none. The result explains itself: each step has a reason, each gate says what it
-//! waits for, each refusal names what was seen, the rule, and the fix.
+//! Planning is a pure function with no I/O, clock or randomness, so the same input gives the same bytes. All decisions
+//! are made here and none in [`crate::execute`]. Each step has a reason, each gate states what it waits for, and each
+//! refusal gives the observation, the rule and the fix.
 
 pub mod basis;
 pub(crate) mod checks;
@@ -69,44 +69,44 @@ use summary::estimate;
 pub use summary::pace;
 use summary::rung;
 
-/// What the state remembers of how the cluster was made.
+/// What the state directory records about the creation of the cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Creation {
-    /// It was tried, and nobody has finished it.
+    /// Creation started but did not finish.
     CutOff,
-    /// The same, and members were started: they may have served since.
+    /// Creation did not finish, but members were started and may have served clients.
     Started,
-    /// The cluster has served since: it may hold what was acknowledged.
+    /// The cluster has served clients, so it may hold acknowledged writes.
     Done,
-    /// What is remembered cannot be read: it may tell that the cluster has served.
+    /// The record is unreadable, so the cluster may have served clients.
     NotReadable,
-    /// Nothing is remembered.
+    /// There is no record.
     NotKnown,
 }
 
-/// Everything that a plan is made from.
+/// The inputs of the planner.
 #[derive(Clone, Copy)]
 pub struct Input<'a> {
     pub cluster: &'a Cluster,
-    /// Where the run will be kept; it is no part of any decision.
+    /// Where the run will be stored. Does not affect any decision.
     pub state_dir: &'a Path,
-    /// The user's own folder of knowledge and templates, for whoever opens a saved plan; no part of any decision.
+    /// The user's knowledge and template directory, recorded for loading a saved plan. Does not affect any decision.
     pub modules_dir: Option<&'a Path>,
-    /// What the unit of a new member is made from.
+    /// The templates for a new member's unit.
     pub templates: &'a Templates,
     pub inventory: &'a Inventory,
     pub knowledge: &'a Knowledge,
-    /// The releases that [`wanted_releases`] asked for, as far as they could be had.
+    /// The releases from [`wanted_releases`] that are available.
     pub releases: &'a [ReleasePin],
-    /// Why a wanted release could not be had.
+    /// The reason for each wanted release that is unavailable.
     pub missing_releases: &'a [String],
-    /// The newest run of this cluster, where it was held.
+    /// The cluster's latest run, if it is paused.
     pub held: Option<&'a Held>,
-    /// Of members without data beside others that have some, tells those that never ran from those that lost theirs.
+    /// Distinguishes members that never ran from members that lost their data, when only some members have data.
     pub creation: Creation,
-    /// The newest run that changed this cluster has not come to a good end: who is down may be down by it.
+    /// The last run that changed the cluster did not succeed, so it may be the reason that a member is down.
     pub cut_off: bool,
-    /// What comes after the rung to this minor is left out, with all that would stand in its way.
+    /// Omits everything after the rung to this minor version, including the refusals of later rungs.
     pub until: Option<Minor>,
 }
 
@@ -122,8 +122,8 @@ pub use steps::backup::{PlannedBackup, plan as plan_backup};
 pub use steps::settings::{differ as options_differ, kept_name as kept_settings_name};
 pub use summary::hold::Held;
 
-/// Makes the plan, or says every reason why there is none. Where the declared version is several steps away, the first is
-/// planned, and the others are foreseen.
+/// Returns the plan, or every reason to refuse. If the declared version is several rungs away, the first rung is
+/// planned and the rest are a forecast.
 pub fn plan(input: &Input<'_>) -> Result<Plan, Vec<Refusal>> {
     let (cluster, obsolete) = obsolete::set_aside(input.cluster, input.inventory, input.knowledge);
     let mut plan = repair::before(&Input { cluster: &cluster, ..*input }, |input| {
@@ -133,14 +133,14 @@ pub fn plan(input: &Input<'_>) -> Result<Plan, Vec<Refusal>> {
         }
     })?;
     if !obsolete.is_empty() {
-        // A saved plan is compared with the spec as it is written.
+        // A saved plan is compared with the spec as written, including obsolete options.
         plan.declared = input.cluster.sealed();
         plan.warnings.extend(obsolete);
     }
     Ok(plan)
 }
 
-/// One step of the way, to the cluster's version: a rung, or another patch of the same minor.
+/// Plans one leg of the upgrade path, to `input.cluster.version`: a rung, or another patch of the same minor version.
 fn leg(input: &Input<'_>) -> Result<Plan, Vec<Refusal>> {
     if let Notes::One(note) = replacing::notes(input.inventory)
         && note.kind == ReplacementKind::Readd
@@ -174,7 +174,7 @@ fn leg(input: &Input<'_>) -> Result<Plan, Vec<Refusal>> {
     if way.is_done() && findings.refusals.is_empty() && all_serve(&survey) {
         return Ok(assemble(input, &survey, &way, findings, Vec::new()));
     }
-    // Where members only have to be started, or the cluster version to move, nothing of the release is needed.
+    // No release is needed if members only have to be started, or only the cluster version has to change.
     let changes_binaries = survey.members.iter().any(|member| upgrade::is_to_change(member, &way));
     let pins = if changes_binaries { releases::pins(input, &survey, &mut findings) } else { BTreeMap::new() };
     if changes_binaries {
@@ -209,7 +209,7 @@ fn all_serve(survey: &Survey<'_>) -> bool {
     survey.members.iter().all(|member| matches!(member.standing, Standing::Serving { .. }))
 }
 
-/// Never an empty list: where nothing else was said, nobody answered.
+/// Returns the refusals, never an empty list. If no check refused, the cause is that no member responded.
 fn with_a_reason(mut findings: Findings, survey: &Survey<'_>) -> Vec<Refusal> {
     if findings.refusals.is_empty() {
         let seen = survey
@@ -223,8 +223,9 @@ fn with_a_reason(mut findings: Findings, survey: &Survey<'_>) -> Vec<Refusal> {
             None,
             Words {
                 seen,
-                must: "at least one member answers: what the cluster is can only be learned from it".to_owned(),
-                fix: "start the members (their data is there), then plan again".to_owned(),
+                must: "at least one member must respond, because only a member can report the cluster's state"
+                    .to_owned(),
+                fix: "start the members (they have their data), then plan again".to_owned(),
             }
             .with_hints(&survey.failure_hints()),
             None,
@@ -270,9 +271,9 @@ fn checks_before_change(
                 PlanRule::RungKnown,
                 None,
                 Words {
-                    seen: format!("no rung from {} to {} is known", way.live_minor(), way.to.minor()),
-                    must: "what a step demands is known before it is taken".to_owned(),
-                    fix: "use a knowledge folder that has this rung".to_owned(),
+                    seen: format!("there is no known rung from {} to {}", way.live_minor(), way.to.minor()),
+                    must: "the requirements of a rung must be known before it is applied".to_owned(),
+                    fix: "use a knowledge directory that has this rung".to_owned(),
                 },
                 None,
             ),
@@ -280,26 +281,27 @@ fn checks_before_change(
     }
 }
 
-/// What to do about a file that is neither what its member runs nor the new binary. One that quorate has on that host may be
-/// of a swap that was not gone on with; whoever has it from elsewhere may have put it there just as well.
+/// Returns the hint for a binary on disk that is neither the running nor the new one. If it matches a binary staged on
+/// the host, it may be left from an interrupted swap, but an operator may also have installed the same release.
 fn mend_file(host: &HostFacts, facts: &MemberFacts, running: &Version, wanted: Option<&Version>) -> String {
     let known = facts.binary.sha256.and_then(|file| host.staged.iter().find(|(_, digest)| **digest == file));
-    let or_else = format!("put the binary of {running} back at that path, then plan again");
+    let or_else = format!("restore the {running} binary at that path, then plan again");
     match known.map(|(version, _)| version).filter(|version| Some(*version) != wanted) {
         Some(version) if version > running => format!(
-            "it is the {version} that quorate has on this host: where a run was cut off, declare {version} and apply to \
-             finish that, and then what you want; else {or_else}"
+            "the file is the {version} binary that quorate staged on this host. If a run was interrupted, declare \
+             {version} and apply to finish it, then declare the version you want. Otherwise {or_else}"
         ),
         Some(version) if version < running => format!(
-            "it is the {version} that quorate keeps on this host: where a rollback was cut off, `quorate rollback` finishes \
-             it; where a way down was, declare {version} and apply, and then what you want; else {or_else}"
+            "the file is the {version} binary that quorate keeps on this host. If a rollback was interrupted, finish \
+             it with `quorate rollback`. If a downgrade was interrupted, declare {version} and apply, then declare \
+             the version you want. Otherwise {or_else}"
         ),
-        _ => format!("find out who put it there; {or_else}"),
+        _ => format!("find out who installed the file; {or_else}"),
     }
 }
 
-/// A file that is neither what its member runs nor the new binary was put there by somebody: a restart would start it,
-/// and a swap would have to throw it away. Found while the member still runs.
+/// Refuses a binary on disk that is neither the running nor the new one: a restart would run it, and a swap would have
+/// to discard it. This catches it while the member is still running.
 fn files_that_a_swap_would_not_know(
     survey: &Survey<'_>,
     pins: &BTreeMap<String, &ReleasePin>,
@@ -309,7 +311,7 @@ fn files_that_a_swap_would_not_know(
     for member in survey.members.iter().filter(|member| member.runs_something_else_than_its_file()) {
         let (Some(facts), Some(host), Some(etcd)) = (member.facts(), member.host(), member.etcd()) else { continue };
         let new = pins.get(&host.arch).and_then(|pin| pin.binaries.get("etcd")).map(|binary| binary.sha256);
-        // Before the release is at hand, its version is all that can be compared; the plan is made again with it.
+        // Until the release is fetched, only the version can be compared. Planning is repeated once it is fetched.
         let is_wanted = match new {
             Some(_) => facts.binary.sha256 == new,
             None => wanted.is_some() && facts.binary.version.as_ref() == wanted,
@@ -317,27 +319,23 @@ fn files_that_a_swap_would_not_know(
         if is_wanted {
             continue;
         }
-        let version = facts.binary.version.as_ref().map_or_else(|| "of no version".to_owned(), Version::to_string);
-        let digest = facts.binary.sha256.map_or_else(|| "not readable".to_owned(), |digest| digest.short());
+        let version = facts.binary.version.as_ref().map_or_else(|| "unknown version".to_owned(), Version::to_string);
+        let digest = facts.binary.sha256.map_or_else(|| "unreadable".to_owned(), |digest| digest.short());
         findings.refuse(
             PlanRule::BinaryOnDisk,
             Some(member.view),
             Words {
                 seen: format!(
-                    "{} runs {}, and the file {} is another one ({version}, sha256 {digest})",
+                    "{} runs {}, but {} is a different binary ({version}, sha256 {digest})",
                     member.view.name, etcd.server_version, facts.binary.path
                 ),
                 must: match wanted.filter(|wanted| **wanted != etcd.server_version) {
                     Some(wanted) => format!(
-                        "the file that a member is started from is the one that it runs ({}), or that of the declared \
-                         release ({wanted})",
+                        "the binary on disk must be the running one ({}) or the declared release ({wanted})",
                         etcd.server_version
                     ),
                     None => {
-                        format!(
-                            "the file that a member is started from is the one that it runs ({})",
-                            etcd.server_version
-                        )
+                        format!("the binary on disk must be the running one ({})", etcd.server_version)
                     }
                 },
                 fix: mend_file(host, facts, &etcd.server_version, wanted),
@@ -347,9 +345,9 @@ fn files_that_a_swap_would_not_know(
     }
 }
 
-/// One member can only be stopped where the others hold quorum.
+/// Checks that the cluster keeps quorum while one member is stopped.
 fn quorum(survey: &Survey<'_>, way: &Way, findings: &mut Findings) {
-    // One that the spec does not declare is refused for by itself.
+    // A voter that is not in the spec gets its own refusal.
     let voters = survey.members.len().max(survey.voters());
     if voters < 3 && !way.left.is_empty() {
         findings.refuse(
@@ -357,23 +355,24 @@ fn quorum(survey: &Survey<'_>, way: &Way, findings: &mut Findings) {
             None,
             Words {
                 seen: format!("the cluster has {voters} voting member{}", if voters == 1 { "" } else { "s" }),
-                must: "when a member is stopped, the others hold quorum: that takes three".to_owned(),
-                fix: "add members until there are three; quorate does not take a cluster down".to_owned(),
+                must: "the cluster must keep quorum while one member is stopped, which takes at least three voters"
+                    .to_owned(),
+                fix: "add members until there are three; quorate does not take a cluster offline".to_owned(),
             },
             None,
         );
     } else if !way.left.is_empty() {
         let text =
-            format!("{} of {voters} voters serve while one is stopped; quorum is {}", voters - 1, voters / 2 + 1);
+            format!("{} of {voters} voters stay up while one is stopped; quorum is {}", voters - 1, voters / 2 + 1);
         match survey.stopped().next() {
             None => findings.pass(PlanRule::QuorumWithoutMember, text),
-            Some(_) => findings.later(PlanRule::QuorumWithoutMember, format!("once all are up, {text}")),
+            Some(_) => findings.later(PlanRule::QuorumWithoutMember, format!("once all members are up, {text}")),
         }
     }
 }
 
 fn rollback_points(cluster: &Cluster, survey: &Survey<'_>, way: &Way, findings: &mut Findings) {
-    // On the way down they are no way back: that is an upgrade.
+    // A downgrade is reverted by an upgrade, not by rollback points.
     if !way.is_rung() || way.left.is_empty() || way.goes_down() {
         return;
     }
@@ -381,7 +380,7 @@ fn rollback_points(cluster: &Cluster, survey: &Survey<'_>, way: &Way, findings: 
         findings.warn(
             PlanRule::RollbackPoints,
             None,
-            "rollback points are switched off in the spec: after completion the way back is the backup alone",
+            "rollback points are disabled in the spec, so after the upgrade completes only the backup can be restored",
             None,
         );
         return;
@@ -391,8 +390,9 @@ fn rollback_points(cluster: &Cluster, survey: &Survey<'_>, way: &Way, findings: 
             PlanRule::RollbackPoints,
             Some(&member.view.name),
             format!(
-                "no rollback points are taken: the data directory of {} is {size}, `rollback_points.max_size` is {}, and \
-                 they are of use only all together. After completion the way back is the backup alone",
+                "no rollback points are taken: the data directory of {} is {size}, `rollback_points.max_size` is {}, \
+                 and a rollback needs a point on every member. After the upgrade completes, only the backup can be \
+                 restored",
                 member.view.name, cluster.rollback_points.max_size
             ),
             None,

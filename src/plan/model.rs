@@ -1,4 +1,4 @@
-//! A plan as data: what will be done, on whom, why, what must hold before and after, and what undoes it.
+//! The plan's data model: each step's action, member and reason, its gates, and how to roll it back.
 
 mod action;
 mod gate;
@@ -28,71 +28,73 @@ pub use replace::{
 
 pub use restore::{Proof, RestoreAction, RestoreMember, RestoreSource, SavedV2, SavedV3, SnapshotFile};
 
-/// The format of a saved plan. One that does not match is refused.
+/// The format version of a saved plan. A plan with another version is refused.
 pub const PLAN_FORMAT: u32 = 1;
 
-/// What will be done to one cluster.
+/// The planned changes to one cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Plan {
     pub format: u32,
-    /// Version of quorate that made it.
+    /// The version of quorate that made the plan.
     pub made_by: String,
     pub kind: Kind,
     pub cluster: ClusterName,
-    /// Where the run of this plan is kept on the controller.
+    /// The directory on the controller that stores this plan's run.
     pub state_dir: PathBuf,
-    /// The user's own folder of knowledge and templates, where the spec names one.
+    /// The user's knowledge and template directory, if the spec sets one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub modules_dir: Option<PathBuf>,
-    /// What was declared; inline certificates and keys are replaced by their digests.
+    /// The declared cluster. Inline certificates and keys are replaced by their digests.
     pub declared: Cluster,
-    /// Everything the decisions rest on. The plan is refused when it no longer holds.
+    /// The facts that the plan depends on. The plan is refused if they have changed.
     pub basis: Basis,
     pub summary: Summary,
-    /// Releases that are put on hosts, by version and architecture.
+    /// The releases to stage on hosts, by version and architecture.
     pub releases: Vec<ReleasePin>,
-    /// One for each rung; empty when there is nothing to do. A creation is one rung without a `from`.
+    /// The rungs to execute; empty if there is nothing to do. A creation is one rung without a `from`.
     pub rungs: Vec<Rung>,
-    /// The rungs that follow until the declared version is reached. Each is planned again, on a fresh look, when its turn
-    /// comes; what stands in the way of one of them refuses the whole plan.
+    /// A forecast of the remaining rungs up to the declared version. Each is planned again from a fresh observation
+    /// before it runs. A refusal of any of them refuses the whole plan.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub later: Vec<Foreseen>,
-    /// What was checked before, and how it came out.
+    /// The preflight checks and their outcomes.
     pub checks: Vec<Check>,
     pub warnings: Vec<Note>,
-    /// The words of `-var`, `-var-file` and `-cluster` when it was saved: what goes on from its run declares the same.
+    /// The `-var`, `-var-file` and `-cluster` arguments given when the plan was saved, so that a command that continues
+    /// its run uses the same ones.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub given: Vec<String>,
-    /// Those of these options whose values may be secret, without them.
+    /// The arguments among those whose values may be secret, with the values omitted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub untold: Vec<String>,
-    /// The folder of the spec when it was saved. Absolute.
+    /// The absolute path of the spec directory when the plan was saved.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub spec_dir: Option<PathBuf>,
 }
 
-/// A rung as it will be, by what is there now.
+/// A forecast of a later rung, based on the cluster's current state.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Foreseen {
     pub from: Version,
     pub to: Version,
-    /// Its steps are numbered by themselves.
+    /// The rung. Its steps are numbered separately from those of other rungs.
     pub rung: Rung,
     pub estimate: Span,
 }
 
 impl Plan {
-    /// The version that the last of its rungs leads to.
+    /// Returns the target version of the last rung.
     pub fn goal(&self) -> &Version {
         self.later.last().map_or(&self.summary.to, |last| &last.to)
     }
 
-    /// Leaves out what comes after this minor: all of it, where the cluster is there already. `false`: no rung leads to it.
+    /// Drops the rungs after `minor`, or all rungs if the cluster is already at `minor`. Returns `false` if no rung
+    /// reaches it.
     pub fn stop_at(&mut self, minor: Minor) -> bool {
         let there = self.summary.from.clone().filter(|from| from.minor() == minor);
-        // A restart for the rung that follows belongs to that.
+        // A restart that prepares the next rung counts as part of that rung.
         let only_restarts = self.summary.from.as_ref() == Some(&self.summary.to) && !self.later.is_empty();
         let goes_on = self.summary.to.minor() != minor || only_restarts;
         if let Some(there) = there.filter(|_| goes_on && self.basis.cluster_version == Some(minor))
@@ -124,12 +126,12 @@ impl Plan {
         self.rungs.iter().all(|rung| rung.steps.is_empty())
     }
 
-    /// Whether something of a release is put on a host.
+    /// Returns whether any step stages a release on a host.
     pub fn releases_needed(&self) -> bool {
         self.steps().any(|step| matches!(step.action, Action::Stage { .. }))
     }
 
-    /// All steps, in order.
+    /// Returns all steps, in order.
     pub fn steps(&self) -> impl Iterator<Item = &Step> {
         self.rungs.iter().flat_map(|rung| &rung.steps)
     }
@@ -138,13 +140,13 @@ impl Plan {
         self.steps().find(|step| step.id == id)
     }
 
-    /// The digest of the whole plan: what a run refers to.
+    /// Returns the digest of the whole plan, by which a run refers to it.
     pub fn digest(&self) -> Sha256 {
         // A plan holds only strings, numbers, lists and maps with string keys: it always serializes.
         Sha256::of(&serde_json::to_vec(self).unwrap_or_default())
     }
 
-    /// The member that a backup is taken from, if one is.
+    /// Returns the member that the backup is taken from, if any.
     pub fn backup_member(&self) -> Option<MemberName> {
         self.steps().find_map(|step| match &step.action {
             Action::Backup(action) => Some(action.member.clone()),
@@ -152,7 +154,7 @@ impl Plan {
         })
     }
 
-    /// How a member is made, if it is.
+    /// Returns the action that creates the member, if any.
     pub fn creation_of(&self, name: &MemberName) -> Option<&CreateAction> {
         self.steps().find_map(|step| match &step.action {
             Action::CreateMember(create) if create.member == *name => Some(create.as_ref()),
@@ -160,7 +162,7 @@ impl Plan {
         })
     }
 
-    /// The binary of this version that a member gets.
+    /// Returns the change that installs `version` on the member, if any.
     pub fn binary_for(&self, name: &MemberName, version: &Version) -> Option<&BinaryChange> {
         let replacement = self.replacement().filter(|replacement| replacement.to == *version);
         let with_data = replacement.and_then(|replacement| replacement.members.get(name)?.binary.as_ref());
@@ -172,7 +174,7 @@ impl Plan {
         })
     }
 
-    /// The backup that is restored, where one is.
+    /// Returns the backup that the plan restores, if any.
     pub fn restored_from(&self) -> Option<&RestoreSource> {
         self.steps().find_map(|step| match &step.action {
             Action::CompareRestored { backup } => Some(backup.as_ref()),
@@ -180,7 +182,7 @@ impl Plan {
         })
     }
 
-    /// Members get other options, and none another binary.
+    /// Returns whether the plan changes options but no member's version.
     pub fn changes_options_alone(&self) -> bool {
         let actions = || {
             self.steps().filter_map(|step| match &step.action {
@@ -192,7 +194,7 @@ impl Plan {
             && actions().all(|action| action.from == action.to)
     }
 
-    /// How many members are created, started, or changed.
+    /// Returns the number of members that are created, started or changed.
     pub fn members_changed(&self) -> usize {
         let mut members = BTreeSet::new();
         for step in self.steps() {
@@ -208,7 +210,7 @@ impl Plan {
         members.len()
     }
 
-    /// The words of the command, after `quorate`, that finishes a run of this plan, should it be cut short.
+    /// Returns the `quorate` arguments that finish an interrupted run of this plan.
     pub fn finished_by(&self) -> Vec<String> {
         let word = match self.kind {
             Kind::NothingToDo | Kind::Create | Kind::Upgrade | Kind::Downgrade => "apply",
@@ -217,7 +219,7 @@ impl Plan {
             Kind::Restore => "restore",
         };
         let backup = self.restored_from().map(|backup| {
-            // By its id it is found in the folder of the spec alone.
+            // An ID only resolves in the spec's backup directory.
             let is_kept = backup.path == self.declared.backup.dir.join(&backup.id);
             if is_kept { backup.id.clone() } else { backup.path.display().to_string() }
         });
@@ -228,7 +230,7 @@ impl Plan {
             .collect()
     }
 
-    /// The words of the command, after `quorate`, that does what this plan says.
+    /// Returns the `quorate` arguments that carry out this plan.
     pub fn done_by(&self) -> Vec<String> {
         let mut words = self.finished_by();
         let gives_up = |step: &Step| matches!(&step.action, Action::EndReplacement { gives_up: Some(_), .. });
@@ -241,7 +243,7 @@ impl Plan {
         words
     }
 
-    /// The words of the command, after `quorate`, that makes such a plan again.
+    /// Returns the `quorate` arguments that make this kind of plan again.
     pub fn made_by_words(&self) -> String {
         match (self.kind, self.replacement()) {
             (Kind::Rollback, Some(_)) => format!("plan -rollback -points -to={}", self.summary.to),
@@ -250,7 +252,7 @@ impl Plan {
         }
     }
 
-    /// The replacement of all data directories, where this plan does or finishes one.
+    /// Returns the replacement of all data directories that this plan performs or finishes, if any.
     pub fn replacement(&self) -> Option<&Replacement> {
         self.steps().find_map(|step| match &step.action {
             Action::MarkReplacement(replacement) => Some(replacement.as_ref()),
@@ -258,7 +260,7 @@ impl Plan {
         })
     }
 
-    /// The re-adding that the plan finishes, or begins first.
+    /// Returns the member re-add that this plan finishes, or the first that it starts.
     pub fn readding(&self) -> Option<&Replacement> {
         self.steps().find_map(|step| match &step.action {
             Action::Member(action) => action.readds(),
@@ -274,34 +276,34 @@ pub enum Kind {
     NothingToDo,
     Create,
     Upgrade,
-    /// One minor down, by etcd's own call for it.
+    /// A downgrade by one minor version, through etcd's downgrade API.
     Downgrade,
-    /// A backup alone.
+    /// A backup only.
     Backup,
-    /// Back to the version that members had before.
+    /// A rollback to the members' previous version.
     Rollback,
-    /// The whole cluster from a backup.
+    /// A restore of the whole cluster from a backup.
     Restore,
 }
 
 impl Kind {
-    /// Whether all members may be stopped at once: only where a person asked for just that.
+    /// Returns whether the plan may stop all members at once, which the user must have requested explicitly.
     pub fn may_stop_all(self) -> bool {
         matches!(self, Self::Rollback | Self::Restore)
     }
 }
 
-/// The facts a plan was decided on. Leadership is not among them: it moves.
+/// The facts that a plan depends on. The leader is left out because it changes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Basis {
-    /// When it was seen: no two saved plans are the same one.
+    /// The time of the observation. It makes each saved plan unique.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub looked_at: String,
     pub cluster_id: Option<ClusterId>,
-    /// `None` while etcd has not decided it, and where nothing exists yet.
+    /// `None` if etcd has not decided it yet, or the cluster does not exist.
     pub cluster_version: Option<Minor>,
-    /// Sorted by id.
+    /// The cluster's member list, sorted by ID.
     pub member_list: ListedMembers,
     pub members: BTreeMap<MemberName, MemberBasis>,
 }
@@ -313,41 +315,42 @@ pub struct MemberBasis {
     pub arch: String,
     pub member_id: Option<MemberId>,
     pub server_version: Option<Version>,
-    /// Digest of what runs, when something does.
+    /// The digest of the running binary, if the member is running.
     pub running_sha256: Option<Sha256>,
     pub binary_path: Option<String>,
-    /// Digest of the file that would be started next.
+    /// The digest of the binary on disk, which the next start runs.
     pub binary_sha256: Option<Sha256>,
-    /// Over what its next start will use, where that is not what it was started with.
+    /// The digest of the options for the next start, if they differ from the running options.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_start_sha256: Option<Sha256>,
-    /// Files that it is started from, and that its account may not use.
+    /// The files that the member needs to start but its account cannot access.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub denied: Vec<String>,
-    /// Whether its data directory holds any data: started without, it would begin anew, empty.
+    /// Whether the data directory holds data. Without data the member would start empty.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub has_data: Option<bool>,
-    /// Of which cluster that is, where the member does not run and cannot say so itself.
+    /// The ID of the cluster that the data belongs to, if the member is not running and cannot report it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub data_of: Option<ClusterId>,
-    /// Of which member of it, likewise.
+    /// The ID of the member that the data belongs to, if the member is not running and cannot report it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub data_of_member: Option<MemberId>,
     pub options_sha256: Option<Sha256>,
     pub unit_sha256: Option<Sha256>,
-    /// Over its certificates and keys. Plans that were saved before there was this do not have it.
+    /// The digest of the member's certificates and keys. Absent in older saved plans.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificates_sha256: Option<Sha256>,
-    /// Over the files that set its options, as the next start reads them.
+    /// The digest of the files that set the member's options for the next start.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub settings_sha256: Option<Sha256>,
-    /// Over the note beside its data directory, where that is being replaced: who gives it up takes the note away.
+    /// The digest of the marker file next to a data directory that is being replaced. Canceling the replacement removes
+    /// the marker.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replacing_sha256: Option<Sha256>,
     pub data_dir: Option<String>,
 }
 
-/// The cluster as it was when the plan was made, for the head of a rendered plan.
+/// The state of the cluster at planning time, shown at the top of the plan.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Summary {
@@ -359,22 +362,22 @@ pub struct Summary {
     pub v2_keys: Option<u64>,
     pub v3_keys: Option<u64>,
     pub revision: Option<Revision>,
-    /// How long it will take, by the sizes seen; for people.
+    /// The estimated duration, based on the observed sizes. Informational only.
     pub estimate: Span,
 }
 
-/// A release as it will be used: everything that runs is pinned by its digest.
+/// A release used by the plan. Every binary is pinned by its digest.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct ReleasePin {
     pub version: Version,
     pub arch: String,
     pub source: String,
-    /// Of the archive, when there was one.
+    /// The digest of the archive, if the release came from one.
     pub archive_sha256: Option<Sha256>,
-    /// How the digest was known: `pinned`, `sums`, `first-use`.
+    /// How the digest was checked: `pinned`, `sums` or `first-use`.
     pub checked: String,
-    /// By program: `etcd`, `etcdctl`, `etcdutl`.
+    /// The binaries by program name: `etcd`, `etcdctl`, `etcdutl`.
     pub binaries: BTreeMap<String, PinnedBinary>,
 }
 
@@ -385,16 +388,16 @@ pub struct PinnedBinary {
     pub size: Bytes,
 }
 
-/// One rung of the ladder, or the creation of a cluster.
+/// One rung of the upgrade path, or the creation of a cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "PlanRung"))]
 pub struct Rung {
     pub from: Option<Minor>,
     pub to: Minor,
     pub steps: Vec<Step>,
-    /// The step that completes the rung: before it the old binaries can be put back; after it `after` holds.
+    /// The point of no return. Before it the old binaries can be swapped back; after it `after` applies.
     pub no_return: Option<NoReturn>,
-    /// What clients will notice, and what they have to know of the new version.
+    /// The effects on clients, and the client-facing changes in the new version.
     pub clients: Vec<String>,
     pub advisories: Vec<Note>,
 }
@@ -402,29 +405,29 @@ pub struct Rung {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct NoReturn {
-    /// The last member that is changed: whichever that is at the time.
+    /// Whether the point comes before the last member to be changed, whichever member that turns out to be.
     pub before_last_member: bool,
     pub up_to_there: String,
     pub after: String,
     pub source: String,
     pub hold: Option<HoldPoint>,
-    /// Why the run goes past the hold that the spec declares; `None`: it stops there.
+    /// Why the run skips the hold that the spec declares. `None` if it pauses there.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub goes_on: Option<GoesOn>,
 }
 
-/// Why a run does not stop at the hold.
+/// Why a run does not pause at the hold.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "type", rename_all = "kebab-case")]
 pub enum GoesOn {
-    /// The newest run of this cluster was held before the very member that is left.
+    /// The cluster's latest run was already paused before the one remaining member.
     WasHeld { run: String },
-    /// Who is left is down, with the new binary in place: nobody is stopped.
+    /// The remaining member is down and already has the new binary, so no member is stopped.
     OnlyStarts,
 }
 
-/// Steps are numbered from 1 in the order of the plan.
+/// A step's number in plan order, starting at 1.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(transparent)]
@@ -436,45 +439,45 @@ pub struct Step {
     pub id: StepId,
     pub action: Action,
     pub why: String,
-    /// All must hold before the first effect.
+    /// The gates that must pass before the first effect.
     pub before: Vec<Gate>,
-    /// All must hold before the step counts as done.
+    /// The gates that must pass before the step is complete.
     pub after: Vec<Gate>,
     pub undo: Undo,
-    /// How long it will take, by the sizes seen; for people.
+    /// The estimated duration, based on the observed sizes. Informational only.
     pub estimate: Span,
 }
 
-/// What undoes a step.
+/// How a step is rolled back.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "type", rename_all = "kebab-case")]
 pub enum Undo {
-    /// Nothing was changed that anybody uses.
+    /// The step changes nothing that is in use.
     NothingToUndo,
-    /// Put the old binary back and start it.
+    /// Restore the old binary and start it.
     SwapBack,
-    /// `downgrade cancel`: what the plan to the version before does.
+    /// Run `downgrade cancel`, as a plan to the previous version does.
     CancelDowngrade,
-    /// `downgrade enable` again.
+    /// Run `downgrade enable` again.
     EnableDowngrade,
-    /// Stop what was started.
+    /// Stop the members that were started.
     StopAgain,
     /// Remove what was created.
     RemoveCreated,
-    /// The data that was moved aside is whole: it can be moved back while all members are down.
+    /// Move the original data back while all members are down. It was moved aside intact.
     MoveBack,
-    /// The member leaves the cluster, and joins it again with the old binary and an empty data directory.
+    /// Remove the member from the cluster, and add it again with the old binary and an empty data directory.
     Readd,
-    /// What was deleted is in the backup before it alone.
+    /// Restore the backup taken before the step, which has the only copy of the deleted data.
     RestoreBackup,
 }
 
-/// How a check before the first step came out.
+/// The result of a preflight check.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "PlanCheck"))]
 pub struct Check {
-    /// Stable name of the rule.
+    /// The stable name of the rule.
     pub rule: String,
     pub outcome: CheckOutcome,
     pub text: String,
@@ -485,12 +488,12 @@ pub struct Check {
 #[serde(rename_all = "kebab-case")]
 pub enum CheckOutcome {
     Passed,
-    /// Cannot be known before the step that finds out.
+    /// The check is deferred to a step of the run.
     Later,
     Warning,
 }
 
-/// A sentence with the stable name of what it comes from.
+/// A message with the stable name of the rule that produced it.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Note {
@@ -500,22 +503,22 @@ pub struct Note {
     pub source: Option<String>,
 }
 
-/// Why there is no plan: one of possibly many reasons.
+/// One reason why a plan was refused. There may be several.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Refusal {
-    /// Stable name of the rule.
+    /// The stable name of the rule.
     pub rule: String,
     pub member: Option<MemberName>,
     pub host: Option<String>,
-    /// What was seen.
+    /// What was observed.
     pub seen: String,
-    /// What must hold.
+    /// What is expected.
     pub must: String,
-    /// What to do.
+    /// How to fix it.
     pub fix: String,
     pub source: Option<String>,
-    /// What quorate would change in files, if the spec allowed it: as `diff -u` shows it.
+    /// The file changes that quorate would make if the spec allowed them, in `diff -u` format.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub diff: Vec<String>,
 }

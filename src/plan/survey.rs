@@ -1,4 +1,4 @@
-//! Survey: what each declared member is right now, in the words that the planner decides by.
+//! Classifies each declared member by its current state, for the planner's decisions.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,26 +8,27 @@ use crate::observe::inventory::{
 };
 use crate::units::{ClusterId, MemberId, MemberName, Minor, Sha256};
 
-/// How a declared member stands.
+/// The state of a declared member.
 #[derive(Debug, Clone, Copy)]
 pub enum Standing<'a> {
-    /// The host did not answer.
+    /// The host did not respond.
     HostUnknown {
         why: &'a str,
     },
-    /// Nothing on the host looks like this member.
+    /// The member was not found on the host.
     Absent {
         host: &'a HostFacts,
     },
-    /// Configured, but never started: no data.
+    /// The member is configured but has no data, so it has never started.
     NeverStarted {
         facts: &'a MemberFacts,
     },
-    /// It has data and no process; or it was made by quorate and never served, and is started just the same.
+    /// The member has data but no process. Also covers a member that quorate created and that never served, which is
+    /// started the same way.
     Stopped {
         facts: &'a MemberFacts,
     },
-    /// Its process runs, etcd does not answer.
+    /// The process is running, but etcd does not respond.
     Silent {
         facts: &'a MemberFacts,
         why: &'a str,
@@ -40,24 +41,24 @@ pub enum Standing<'a> {
     },
 }
 
-/// A member and its standing.
+/// A member and its state.
 #[derive(Debug, Clone, Copy)]
 pub struct Surveyed<'a> {
     pub view: &'a MemberView,
     pub standing: Standing<'a>,
 }
 
-/// All of them, in the order of the spec.
+/// The state of all declared members, in spec order.
 #[derive(Debug)]
 pub struct Survey<'a> {
     pub members: Vec<Surveyed<'a>>,
-    /// See [`Survey::cluster_id`] and [`Survey::voters`]: asked for each member, and the same for all.
+    /// Cached for [`Survey::cluster_id`] and [`Survey::voters`], which are called once per member.
     cluster: Option<ClusterId>,
     voters: usize,
     leader: Option<&'a MemberName>,
-    /// Places in `members`.
+    /// Indexes into `members`.
     by_name: BTreeMap<&'a MemberName, usize>,
-    /// The same, of those that serve together.
+    /// Indexes into `members`, for those serving in the declared cluster.
     by_id: BTreeMap<MemberId, usize>,
 }
 
@@ -68,7 +69,7 @@ impl<'a> Survey<'a> {
         let by_name = members.iter().enumerate().map(|(place, member)| (&member.view.name, place)).collect();
         let mut survey = Self { members, cluster: None, voters: 0, leader: None, by_name, by_id: BTreeMap::new() };
         survey.cluster = survey.declared_cluster();
-        // Where two tell the same id, the first one counts.
+        // If two members report the same ID, the first one wins.
         for (place, member) in survey.members.iter().enumerate() {
             if let Some(etcd) = member.etcd().filter(|etcd| Some(etcd.cluster_id) == survey.cluster) {
                 survey.by_id.entry(etcd.member_id).or_insert(place);
@@ -79,12 +80,12 @@ impl<'a> Survey<'a> {
         survey
     }
 
-    /// The declared member of this name.
+    /// Returns the declared member called `name`.
     pub fn member(&self, name: &MemberName) -> Option<&Surveyed<'a>> {
         self.members.get(*self.by_name.get(name)?)
     }
 
-    /// The lists of those that serve together; of equal ones after each other one.
+    /// Returns the member lists reported in the declared cluster, without consecutive duplicates.
     fn lists(&self) -> impl Iterator<Item = &'a ListedMembers> {
         let mut lists: Vec<_> = self.serving_together().map(|(_, etcd)| &etcd.members).collect();
         lists.dedup();
@@ -102,25 +103,26 @@ impl<'a> Survey<'a> {
         self.serving().next().is_some()
     }
 
-    /// The clusters of those that serve.
+    /// Returns the cluster IDs of the serving members.
     pub fn cluster_ids(&self) -> BTreeSet<ClusterId> {
         self.serving().map(|(_, etcd)| etcd.cluster_id).collect()
     }
 
-    /// The declared cluster: the one that most of those that serve belong to; of several alike, the one whose own list names
-    /// more of the declared members. `None` where nobody serves, and where these are alike in that too: then it cannot be told.
+    /// Returns the ID of the declared cluster: the one that most serving members belong to. A tie goes to the cluster
+    /// whose member list names more of the declared members. Returns `None` if no member is serving or the tie remains.
     pub fn cluster_id(&self) -> Option<ClusterId> {
         self.cluster
     }
 
-    /// Those that serve under one id on several hosts: in one cluster nobody does. Each is a cluster of its own, made with the same
-    /// settings: what a package starts when it is installed lists `localhost` alone, and so comes to the same ids everywhere.
+    /// Returns the members that serve under the same member ID on different hosts, which cannot happen within one
+    /// cluster. Each is a separate cluster with identical settings: the etcd that a package starts on install lists
+    /// only `localhost`, and so derives the same IDs on every host.
     pub fn namesakes(&self) -> Vec<(&'a MemberView, &'a EtcdFacts)> {
         let mut by_id: BTreeMap<MemberId, Vec<(Surveyed<'a>, &'a EtcdFacts)>> = BTreeMap::new();
         for member in &self.members {
             let Some(etcd) = member.etcd() else { continue };
             let same = by_id.entry(etcd.member_id).or_default();
-            // Two addresses may lead to one host: that is one process.
+            // Two addresses may reach the same host, and so the same process.
             if !same.iter().any(|(other, _)| other.process() == member.process()) {
                 same.push((*member, etcd));
             }
@@ -144,7 +146,7 @@ impl<'a> Survey<'a> {
         with_best.next().is_none().then_some(id)
     }
 
-    /// What speaks for this cluster being the declared one.
+    /// Returns the evidence that cluster `id` is the declared one.
     fn claim(&self, id: ClusterId) -> Claim {
         let of_it = || self.serving().map(|(_, etcd)| etcd).filter(|etcd| etcd.cluster_id == id);
         let named = of_it().map(|etcd| self.named_in(&etcd.members)).max();
@@ -152,8 +154,8 @@ impl<'a> Survey<'a> {
         Claim { serving: of_it().count(), named, named_with_url }
     }
 
-    /// How many declared members a list names, by their name or a peer URL; and how many by both. Members of two clusters often
-    /// have the same names.
+    /// Counts the declared members that `list` matches by name or peer URL, and those that it matches by both. Members
+    /// of different clusters often have the same names.
     fn named_in(&self, list: &[ListedMember]) -> (usize, usize) {
         let found = |member: &Surveyed<'_>| {
             let urls = member.peer_urls();
@@ -165,23 +167,25 @@ impl<'a> Survey<'a> {
         (each.iter().filter(|(either, _)| *either).count(), each.iter().filter(|(_, both)| *both).count())
     }
 
-    /// It serves another cluster than the declared one: its data is of that. Where that cannot be told, nobody does.
+    /// Returns whether the member serves the data of another cluster. Always `false` if the declared cluster cannot be
+    /// identified.
     pub fn is_stranger(&self, etcd: &EtcdFacts) -> bool {
         self.cluster_id().is_some_and(|id| id != etcd.cluster_id)
     }
 
-    /// Those that serve in the declared cluster: a stranger is of no use to it. Nobody where it cannot be told which that is.
+    /// Returns the members serving in the declared cluster, or none if that cluster cannot be identified.
     pub fn serving_together(&self) -> impl Iterator<Item = (&'a MemberView, &'a EtcdFacts)> {
         let id = self.cluster_id();
         self.serving().filter(move |(_, etcd)| Some(etcd.cluster_id) == id)
     }
 
-    /// Those of them that vote.
+    /// Returns the voters serving in the declared cluster.
     pub fn serving_voters(&self) -> impl Iterator<Item = (&'a MemberView, &'a EtcdFacts)> {
         self.serving_together().filter(|(_, etcd)| !etcd.is_learner)
     }
 
-    /// Voters by the lists of those that serve together; the declared members where nobody does.
+    /// Returns the number of voters in the cluster's member lists, or the number of declared members if none is
+    /// serving.
     pub fn voters(&self) -> usize {
         self.voters
     }
@@ -191,18 +195,19 @@ impl<'a> Survey<'a> {
         self.lists().map(voters).max().unwrap_or(self.members.len())
     }
 
-    /// So many of the voters are a quorum.
+    /// Returns the number of voters needed for a quorum.
     pub fn quorum(&self) -> usize {
         self.voters() / 2 + 1
     }
 
-    /// Whether those that serve hold quorum.
+    /// Returns whether the serving members form a quorum.
     pub fn has_quorum(&self) -> bool {
         self.serving_voters().count() >= self.quorum()
     }
 
-    /// Whether the cluster has a quorum, whoever holds it; `None`: it cannot be told. Where not all voters are in sight, members tell:
-    /// one says that it is healthy when it has just read something through a quorum, and the list of alarms comes through one as well.
+    /// Returns whether the cluster has quorum, counting voters that cannot be observed, or `None` if that is unknown.
+    /// If some voters cannot be observed, the answer is inferred from the others: both a healthy status and an alarm
+    /// list require a quorum read.
     pub fn holds_quorum(&self) -> Option<bool> {
         let out_of_sight = self.voters_out_of_sight();
         if out_of_sight == 0 || self.serving_voters().count() + out_of_sight < self.quorum() {
@@ -219,8 +224,8 @@ impl<'a> Survey<'a> {
         hints.collect::<std::collections::BTreeSet<_>>().into_iter().collect()
     }
 
-    /// Voters that nobody could ask: those that are not declared, those whose host cannot be seen, and those that did not let us
-    /// in.
+    /// Returns the number of voters that could not be queried: they are undeclared, their host is unreachable, or they
+    /// denied access.
     pub fn voters_out_of_sight(&self) -> usize {
         let seen = self.members.iter().filter(|member| match member.standing {
             Standing::HostUnknown { .. } => false,
@@ -231,20 +236,21 @@ impl<'a> Survey<'a> {
         self.voters().saturating_sub(seen.count().saturating_sub(learners))
     }
 
-    /// Members that have data and no process.
+    /// Returns the members that have data but no process.
     pub fn stopped(&self) -> impl Iterator<Item = Surveyed<'a>> {
         self.members.iter().copied().filter(|member| matches!(member.standing, Standing::Stopped { .. }))
     }
 
-    /// Those of them that vote, by the lists of those that serve together.
+    /// Returns the stopped members that the cluster lists as voters.
     pub fn stopped_voters(&self) -> impl Iterator<Item = Surveyed<'a>> {
         let listed = self.lists().flatten().filter(|listed| !listed.is_learner);
         let voters: BTreeSet<&str> = listed.map(|listed| listed.name.as_str()).collect();
         self.stopped().filter(move |member| voters.contains(member.view.name.as_str()))
     }
 
-    /// The leader, when all that serve together agree on it. Without quorum there is none, whatever they say: one that led goes
-    /// on to say so for a while, an old version for good.
+    /// Returns the leader, if all serving members of the cluster agree on it. Without quorum there is no leader,
+    /// whatever members report: a former leader keeps claiming leadership for a while, and indefinitely in old
+    /// versions.
     pub fn leader(&self) -> Option<&'a MemberName> {
         self.leader
     }
@@ -257,7 +263,7 @@ impl<'a> Survey<'a> {
         self.name_of(id)
     }
 
-    /// Where etcd was told to go down, by the members that tell.
+    /// Returns the target of the enabled downgrade, if any member reports one.
     pub fn downgrade_to(&self) -> Option<Minor> {
         self.serving_together().find_map(|(_, etcd)| etcd.downgrade_to)
     }
@@ -266,13 +272,14 @@ impl<'a> Survey<'a> {
         self.members.get(*self.by_id.get(&id)?).map(|member| &member.view.name)
     }
 
-    /// What a member of this id is called: also one that is down, by the lists of the others.
+    /// Returns the name of member `id` from the member lists, so it also works for a stopped member.
     pub fn listed_name(&self, id: MemberId) -> Option<&'a str> {
         let listed = self.lists().flatten().find(|listed| listed.id == id);
         listed.map(|listed| listed.name.as_str()).filter(|name| !name.is_empty())
     }
 
-    /// A value that all who serve together answer alike; `None` when they differ or nobody serves.
+    /// Returns `value` if it is the same on all serving members of the cluster, or `None` if they disagree or none is
+    /// serving.
     pub fn agreed<T: PartialEq>(&self, value: impl Fn(&'a EtcdFacts) -> T) -> Option<T> {
         let mut values = self.serving_together().map(|(_, etcd)| value(etcd));
         let first = values.next()?;
@@ -280,14 +287,14 @@ impl<'a> Survey<'a> {
     }
 }
 
-/// What speaks for a cluster being the declared one, in the order in which it counts.
+/// The evidence that a cluster is the declared one. The fields are in order of priority.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Claim {
-    /// Declared members that serve it.
+    /// The number of declared members serving in it.
     serving: usize,
-    /// Declared members that its list names.
+    /// The number of declared members that its member list matches.
     named: usize,
-    /// Those that it names with a peer URL of theirs.
+    /// The number of those matched by both name and peer URL.
     named_with_url: usize,
 }
 
@@ -301,8 +308,8 @@ impl<'a> Surveyed<'a> {
         }
     }
 
-    /// systemd is starting it, and it has written nothing. One that ends at each start is tried again and again: whether a look finds
-    /// a process of it is chance.
+    /// Returns whether systemd is starting the member and it has written no data. A member that exits at startup is
+    /// restarted in a loop, so an observation may or may not find its process.
     pub fn is_starting_without_data(&self) -> bool {
         let service = self.host().and_then(HostFacts::service);
         self.etcd().is_none()
@@ -310,7 +317,7 @@ impl<'a> Surveyed<'a> {
             && service.is_some_and(|service| service.is_starting())
     }
 
-    /// What tells a process from those of other hosts.
+    /// Returns a key that distinguishes the member's process from processes on other hosts.
     fn process(&self) -> Option<(&'a str, Option<(u32, u64)>)> {
         let host = self.host()?;
         let own = host.processes.iter().find(|process| process.is_declared_member);
@@ -338,11 +345,11 @@ impl<'a> Surveyed<'a> {
         self.view.host.known()
     }
 
-    /// What a member list says of it: by its id; where it does not serve, by its name or else by the peer URLs that it is started
-    /// with, for a spec may call it otherwise than etcd does.
+    /// Returns the member's entry in `list`. A serving member is matched by ID. Any other is matched by name, then by
+    /// its configured peer URLs, because the spec may name it differently than etcd does.
     pub fn entry_in<'l>(&self, list: &'l [ListedMember]) -> Option<&'l ListedMember> {
         if let Some(etcd) = self.etcd() {
-            // They are sorted by it, as a rule.
+            // The list is usually sorted by ID.
             let sorted = list.binary_search_by_key(&etcd.member_id, |listed| listed.id);
             return sorted
                 .ok()
@@ -354,13 +361,13 @@ impl<'a> Surveyed<'a> {
         list.iter().find(|listed| listed.name == self.view.name.as_str()).or_else(|| list.iter().find(is_there))
     }
 
-    /// The peer URLs that it is started with.
+    /// Returns the member's configured peer URLs.
     fn peer_urls(&self) -> Vec<&'a str> {
         let set = self.facts().and_then(|facts| facts.option("initial-advertise-peer-urls"));
         set.map(|option| option.value.split(',').map(str::trim).collect()).unwrap_or_default()
     }
 
-    /// Digest of what runs now.
+    /// Returns the digest of the running binary.
     pub fn running_sha256(&self) -> Option<Sha256> {
         match self.standing {
             Standing::Serving { running, .. } => running.and_then(|process| process.exe_sha256),
@@ -368,7 +375,7 @@ impl<'a> Surveyed<'a> {
         }
     }
 
-    /// The process that runs is not what the binary's path holds now (somebody replaced the file).
+    /// Returns whether the binary on disk was replaced after the process started.
     pub fn runs_something_else_than_its_file(&self) -> bool {
         match (self.running_sha256(), self.facts().and_then(|facts| facts.binary.sha256)) {
             (Some(running), Some(file)) => running != file,

@@ -1,5 +1,5 @@
-//! What the tests of several rooms make plans from: names, versions, releases, a declared cluster. All of one cluster:
-//! `prod`, with members m1, m2, … on 10.0.0.11, 10.0.0.12, ….
+//! Fixtures that the tests of several modules build plans from: names, versions, releases and a declared cluster. All
+//! describe one cluster, `prod`, with members m1, m2, … on 10.0.0.11, 10.0.0.12, ….
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -25,7 +25,7 @@ pub fn version(text: &str) -> Version {
     text.parse().unwrap()
 }
 
-/// The digest of the `etcd` of a release.
+/// Returns the digest of a release's `etcd` binary.
 pub fn etcd_digest(release: &str) -> Sha256 {
     Sha256::of(format!("etcd {release}").as_bytes())
 }
@@ -51,12 +51,12 @@ pub fn pin(release: &str, arch: &str) -> ReleasePin {
     }
 }
 
-/// Where a member is, the first being 1: 10.0.0.11, and on into 10.0.1.0.
+/// Returns the address of member `number`. Member 1 is 10.0.0.11, and high numbers carry into 10.0.1.0.
 pub fn address(number: usize) -> String {
     format!("10.0.{}.{}", (10 + number) / 256, (10 + number) % 256)
 }
 
-/// Members that somebody else installed, reached by SSH, run by systemd.
+/// Returns a spec for adopted members that are reached over SSH and run by systemd.
 pub fn cluster(declared: &str, names: &[String]) -> Cluster {
     let member = |(number, name): (usize, &String)| {
         let address = address(number + 1);
@@ -128,7 +128,7 @@ pub fn listed(number: usize) -> ListedMember {
     }
 }
 
-/// A member that somebody else installed, as `observe` sees it.
+/// Returns the facts that `observe` would report for an adopted member.
 pub fn member_facts(number: usize, running: &str) -> MemberFacts {
     let options = [
         ("name", format!("m{number}")),

@@ -1,5 +1,5 @@
-//! Runs a script and reads its answer. Each line of an answer starts with a nonce that only this call knows, so what a
-//! login shell prints, or what stands in a log, is never taken for one.
+//! Runs a script and parses its response. Each response line starts with a nonce that only this call knows, so output
+//! from a login shell or a log is never mistaken for one.
 
 use std::time::Duration;
 
@@ -9,13 +9,13 @@ use crate::units::{Sha256, without_secrets};
 use super::error::{Refusal, RuntimeError};
 use super::scripts::Text;
 
-/// Most of what a host said that is shown in one message.
+/// The maximum length of host output in one message.
 const SHOWN: usize = 2000;
 
-/// So often a script is run whose connection is lost each time.
+/// How often a script is attempted if the connection is lost each time.
 const MOST_TRIES: u32 = 4;
 
-/// The lines of an answer, in order.
+/// The lines of a script's response, in order.
 #[derive(Debug)]
 pub(super) struct Answer {
     host: String,
@@ -23,11 +23,11 @@ pub(super) struct Answer {
     lines: Vec<(String, String)>,
 }
 
-/// Runs `script` with `args` and returns its answer; a refusal is an error.
+/// Runs `script` with `args` and returns its response. A refusal is returned as an error.
 pub(super) async fn ask(host: &Host, script: Text, args: &[&str], deadline: Duration) -> Result<Answer, RuntimeError> {
     for arg in args {
         if arg.contains('\0') {
-            return Err(RuntimeError::Value { what: "argument", value: clean(arg), rule: "holds a NUL" });
+            return Err(RuntimeError::Value { what: "argument", value: clean(arg), rule: "contains a NUL byte" });
         }
     }
     let nonce = nonce(host, script)?;
@@ -38,7 +38,7 @@ pub(super) async fn ask(host: &Host, script: Text, args: &[&str], deadline: Dura
     let mut tries = 1;
     let output = loop {
         match host.script(&to_run, &all).await {
-            // What it did is not known. Every script looks first and can be run again.
+            // It is unknown how far the script got, but every script checks the state first and can be repeated.
             Err(HostError::Interrupted { .. }) if tries < MOST_TRIES => tries += 1,
             output => break output?,
         }
@@ -51,7 +51,7 @@ fn nonce(host: &Host, script: Text) -> Result<String, RuntimeError> {
     getrandom::fill(&mut bytes).map_err(|error| RuntimeError::Answer {
         host: host.label().to_owned(),
         operation: script.name,
-        reason: format!("this machine gives no random numbers: {error}"),
+        reason: format!("cannot generate random numbers on this machine: {error}"),
         stderr: String::new(),
     })?;
     Ok(hex::encode(bytes))
@@ -78,7 +78,7 @@ impl Answer {
             answer.lines.push((key.to_owned(), value.to_owned()));
         }
         if !ended {
-            return Err(answer.broken("it was cut short", &String::from_utf8_lossy(stderr)));
+            return Err(answer.broken("it was truncated", &String::from_utf8_lossy(stderr)));
         }
         if let Some(word) = answer.get("refused") {
             let refusal = Refusal::from_word(word).unwrap_or(Refusal::Failed);
@@ -92,7 +92,7 @@ impl Answer {
         self.lines.iter().find(|(seen, _)| seen == key).map(|(_, value)| value.as_str())
     }
 
-    /// The value of a key that every answer of this script has.
+    /// Returns the value of a key that this script always outputs.
     pub fn need(&self, key: &str) -> Result<&str, RuntimeError> {
         self.get(key).ok_or_else(|| self.broken(&format!("it has no `{key}`"), ""))
     }
@@ -110,7 +110,7 @@ impl Answer {
         self.number(key)?.ok_or_else(|| self.broken(&format!("it has no `{key}`"), ""))
     }
 
-    /// Hundredths of a second, as scripts measure time.
+    /// Parses a duration in hundredths of a second, the unit that scripts use.
     pub fn span(&self, key: &str) -> Result<Duration, RuntimeError> {
         Ok(Duration::from_millis(self.need_number::<u64>(key)?.saturating_mul(10)))
     }
@@ -119,7 +119,7 @@ impl Answer {
         self.get(key)?.parse().ok()
     }
 
-    /// Lines that came from outside, safe to be shown.
+    /// Returns lines of untrusted text, sanitized for display.
     pub fn texts(&self, key: &str) -> Vec<String> {
         self.all(key).into_iter().map(clean).collect()
     }
@@ -134,8 +134,8 @@ impl Answer {
     }
 }
 
-/// Text from a host as it may be shown: control characters and such that turn the direction of text are escaped, the
-/// length is bounded, secrets are hidden.
+/// Sanitizes text from a host for display. It escapes control and bidirectional characters, limits the length, and
+/// hides secrets.
 pub(super) fn clean(text: &str) -> String {
     let mut out = String::with_capacity(text.len().min(SHOWN));
     for c in without_secrets(text).chars() {
@@ -177,7 +177,7 @@ mod tests {
     #[test]
     fn an_answer_that_was_cut_short_is_an_error_that_shows_what_the_shell_said() {
         let error = read("\nabc123 pid 42\n").unwrap_err().to_string();
-        assert!(error.contains("cut short") && error.contains("sh: oops"), "{error}");
+        assert!(error.contains("truncated") && error.contains("sh: oops"), "{error}");
     }
 
     #[test]
@@ -185,7 +185,8 @@ mod tests {
         let error = read("\nabc123 refused busy\nabc123 seen pid 7 \u{1b}[31m\n\nabc123 end refused\n").unwrap_err();
         assert_eq!(
             error.advised().pack(),
-            "m1: stop: in use: pid 7 \\u{1b}[31m\n  do: find out who started it (a watchdog such as monit, puppet, cron, somebody), pause that, and run this again"
+            "m1: stop: in use: pid 7 \\u{1b}[31m\n  do: find out what started it (a watchdog such as monit, Puppet, \
+             cron or a person), pause that, and run this again"
         );
     }
 

@@ -1,4 +1,4 @@
-//! The binary of a member: the old one is kept, the new one put in place by one rename, and back.
+//! Manages a member's binary: saves the old one, installs the new one with a single rename, and rolls that back.
 
 use std::time::Duration;
 
@@ -10,39 +10,40 @@ use super::error::RuntimeError;
 use super::scripts;
 use super::site::check_path;
 
-/// To copy, flush and read 50 MB on a slow disk.
-/// For a binary that is copied on its host, with its digest.
+/// The timeout for copying and hashing a binary on its host. It allows for copying, flushing and reading 50 MB on a
+/// slow disk.
 pub const COPY_DEADLINE: Duration = Duration::from_secs(300);
 
-/// For what is done while the member is down: a rename, and digests where something is not as it was.
+/// The timeout for the work done while the member is down: a rename, plus digests if a file has changed.
 const RENAME_DEADLINE: Duration = Duration::from_secs(60);
 
-/// A binary that was kept for the way back.
+/// A binary that was saved for rollback.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Kept {
     pub path: String,
-    /// False when it was there already.
+    /// False if it had already been saved.
     pub copied: bool,
 }
 
-/// One binary in place of another.
+/// The replacement of one binary with another.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Swap {
-    /// The member's binary: a file, or a symbolic link.
+    /// The path of the member's binary, which may be a symbolic link.
     pub path: String,
-    /// Where a file gets its new content from.
+    /// The file to copy, if the binary is a regular file.
     pub source: String,
-    /// What a symbolic link is made to lead to.
+    /// The new target, if the binary is a symbolic link.
     pub link: String,
     pub old: Sha256,
     pub new: Sha256,
-    /// What PATH and SOURCE were when their digests were taken, or empty: a file that is still that is not read again.
+    /// The fingerprints of PATH and SOURCE when their digests were computed, or empty. A file with an unchanged
+    /// fingerprint is not read again.
     pub old_print: String,
     pub source_print: String,
 }
 
 impl Swap {
-    /// From the old binary to a staged one.
+    /// Returns a swap from the old binary to a staged one.
     #[must_use]
     pub fn to_staged(path: &str, staged: &str, old: Sha256, new: Sha256) -> Self {
         Self {
@@ -56,7 +57,7 @@ impl Swap {
         }
     }
 
-    /// With what the two files were when their digests were taken.
+    /// Adds the fingerprints that the two files had when their digests were computed.
     #[must_use]
     pub fn knowing(self, old_print: Option<&str>, source_print: Option<&str>) -> Self {
         let owned = |print: Option<&str>| print.unwrap_or_default().to_owned();
@@ -64,33 +65,33 @@ impl Swap {
     }
 }
 
-/// Where an old binary is kept for the way back: `STORE/VERSION/etcd`.
+/// Where an old binary is saved for rollback: `STORE/VERSION/etcd`.
 #[derive(Debug, Clone, Copy)]
 pub struct Keep<'a> {
     pub store: &'a str,
     pub version: &'a Version,
 }
 
-/// What the member's binary is on disk.
+/// The file type of the member's binary.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum SwapTarget {
     File,
-    /// The text of the link, as it was before the swap.
+    /// A symbolic link, with its target before the swap.
     Link {
         old_target: String,
     },
 }
 
-/// A swap that needs one rename only.
+/// A swap that needs only a rename to complete.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PreparedSwap {
     pub(crate) swap: Swap,
     pub target: SwapTarget,
-    /// The package that the file belongs to: its next update would put its own binary there.
+    /// The package that owns the file. Its next update would overwrite the binary.
     pub package: Option<String>,
-    /// Where the old binary is kept, when that was asked for.
+    /// Where the old binary was saved, if that was requested.
     pub kept: Option<String>,
-    /// The new binary is in place already; a commit does nothing.
+    /// Whether the new binary is already in place, so that a commit does nothing.
     pub already: bool,
     pub(crate) old_print: String,
     pub(crate) new_print: String,
@@ -99,23 +100,24 @@ pub struct PreparedSwap {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SwapState {
     Swapped,
-    /// The new binary was in place already.
+    /// The new binary was already in place.
     Already,
 }
 
-/// What the way back is for a swapped binary.
+/// The rollback of a binary swap.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SwapBack {
     pub path: String,
-    /// The kept old binary.
+    /// The path of the saved old binary.
     pub kept: String,
-    /// For a link: what it led to. `None` when that is not known; then it leads to the kept binary.
+    /// The previous target of a symbolic link. If it is unknown (`None`), the link is pointed at the saved binary.
     pub old_target: Option<String>,
     pub old: Sha256,
     pub new: Sha256,
 }
 
-/// Copies the binary at `source` to the store, for the way back. `/proc/PID/exe` is a source too: what really runs.
+/// Copies the binary at `source` to the store, for rollback. `source` may be `/proc/PID/exe`, to save the running
+/// binary.
 pub async fn keep_binary(
     host: &Host,
     source: &str,
@@ -129,7 +131,7 @@ pub async fn keep_binary(
     Ok(Kept { path: answer.need("path")?.to_owned(), copied: answer.need("copied")? == "yes" })
 }
 
-/// Where a binary of this digest is kept, if it is.
+/// Returns the path of the saved binary with this digest, if there is one.
 pub async fn find_kept(
     host: &Host,
     digest: Sha256,
@@ -141,8 +143,9 @@ pub async fn find_kept(
     Ok(answer.get("path").map(str::to_owned))
 }
 
-/// Does all of a swap that can be done while the member runs: the new file lies beside the old one, with its owner, mode
-/// and label, flushed and its digest checked; the old one is kept before that, where asked for. Run again, it starts over.
+/// Does the part of a swap that is possible while the member runs. It first saves the old binary, if requested. It then
+/// stages the new file next to the old one with the same owner, mode and label, flushes it and verifies its digest.
+/// Calling it again starts over.
 pub async fn prepare_swap(host: &Host, swap: &Swap, keep: Option<&Keep<'_>>) -> Result<PreparedSwap, RuntimeError> {
     let path = check_path("binary", &swap.path)?;
     let source = check_path("binary", &swap.source)?;
@@ -166,7 +169,7 @@ pub async fn prepare_swap(host: &Host, swap: &Swap, keep: Option<&Keep<'_>>) -> 
     })
 }
 
-/// Puts a prepared binary in place: one rename. Refuses when the file is neither the old nor the new one.
+/// Installs a prepared binary with one rename. Refuses if the file is neither the old nor the new binary.
 pub async fn commit_swap(host: &Host, prepared: &PreparedSwap) -> Result<SwapState, RuntimeError> {
     let Swap { path, old, new, .. } = &prepared.swap;
     let args = [path.as_str(), &prepared.old_print, &prepared.new_print, &old.to_string(), &new.to_string()];
@@ -177,22 +180,22 @@ pub async fn commit_swap(host: &Host, prepared: &PreparedSwap) -> Result<SwapSta
     Ok(if answer.need("state")? == "already" { SwapState::Already } else { SwapState::Swapped })
 }
 
-/// Takes away what was prepared for a member whose turn did not come.
+/// Removes the binary that was prepared for a member whose turn never came.
 pub async fn discard_swap(host: &Host, path: &str) -> Result<(), RuntimeError> {
     let path = check_path("binary", path)?;
     ask(host, scripts::DISCARD_SWAP, &[&path], RENAME_DEADLINE).await.map(drop)
 }
 
-/// Both halves at once, where nobody waits.
+/// Prepares and commits a swap in one call, for when no client is waiting.
 pub async fn swap_binary(host: &Host, swap: &Swap) -> Result<(SwapState, PreparedSwap), RuntimeError> {
     let prepared = prepare_swap(host, swap, None).await?;
     let state = commit_swap(host, &prepared).await?;
     Ok((state, prepared))
 }
 
-/// The old binary again, with as little as can be: neither the file that it replaces has to be there, nor room on the disk
-/// where the kept one is on the same file system. A link leads where it led, if that is still the old binary; else to the
-/// kept one.
+/// Restores the old binary, with as few preconditions as possible. The file being replaced need not exist, and no disk
+/// space is needed if the saved binary is on the same file system. A link is pointed at its old target if that is still
+/// the old binary, and otherwise at the saved one.
 pub async fn swap_back(host: &Host, back: &SwapBack) -> Result<SwapState, RuntimeError> {
     let path = check_path("binary", &back.path)?;
     let kept = check_path("binary", &back.kept)?;

@@ -1,4 +1,4 @@
-//! How far copies on a host are: `cp` does not say.
+//! Tracks the progress of copies on a host, which `cp` does not report.
 
 use std::future::Future;
 use std::time::Duration;
@@ -9,15 +9,15 @@ use crate::units::Bytes;
 use super::answer::ask;
 use super::scripts;
 
-/// Copies that are done before this ends nobody is told of, and no host is asked about them.
+/// The interval between progress checks. A copy that finishes sooner is never checked or reported.
 const LOOK_EVERY: Duration = Duration::from_secs(2);
-/// For one look: where it takes longer, the disk has other things to do.
+/// The timeout for one progress check. If it takes longer, the disk is busy.
 const LOOK_DEADLINE: Duration = Duration::from_secs(10);
 
-/// How many bytes there are by now.
+/// A callback that receives the number of bytes copied so far.
 pub type CopyProgress<'a> = &'a (dyn Fn(Bytes) + Send + Sync);
 
-/// Waits for `copying`, which makes copies named after `suffix` beside `folders`, and tells meanwhile how far it is.
+/// Awaits `copying`, which copies `folders` to sibling directories named with `suffix`, and reports its progress.
 pub(super) async fn while_copying<T>(
     host: &Host,
     folders: &[&str],
@@ -31,7 +31,7 @@ pub(super) async fn while_copying<T>(
         if let Ok(done) = tokio::time::timeout(LOOK_EVERY, &mut copying).await {
             return done;
         }
-        // Looks and copies go on side by side: a slow look does not keep anybody from the end of the copy.
+        // The check runs concurrently with the copy, so that a slow check does not delay its completion.
         let look = ask(host, scripts::COPIED, &args, LOOK_DEADLINE);
         tokio::select! {
             biased;

@@ -9,7 +9,7 @@ use super::{KnownPaths, RuntimeError, Site, layout};
 use crate::spec::model::Runtime;
 use crate::units::{MemberName, Version, absolute};
 
-/// Options that follow from who the member is: a spec's settings cannot change them.
+/// The options that follow from the member's identity. A spec's settings cannot change them.
 const IDENTITY: &[&str] = &[
     "name",
     "data-dir",
@@ -20,36 +20,37 @@ const IDENTITY: &[&str] = &[
     "version",
 ];
 
-/// A member that is to be made.
+/// A member that is to be created.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct CreateSpec {
     pub name: MemberName,
     pub runtime: Runtime,
-    /// Which staged release it gets.
+    /// The version of the staged release that it will run.
     pub version: Version,
-    /// `/var/lib/etcd`, or `data` in the member's folder, unless said otherwise.
+    /// The data directory. It defaults to `/var/lib/etcd`, or to `data` in the member's directory.
     pub data_dir: Option<String>,
     pub listen_client_urls: Vec<String>,
     pub advertise_client_urls: Vec<String>,
     pub listen_peer_urls: Vec<String>,
     pub advertise_peer_urls: Vec<String>,
-    /// Every member of the new cluster with its peer URL.
+    /// Every member of the new cluster, with its peer URL.
     pub initial_cluster: Vec<(MemberName, String)>,
     pub token: String,
-    /// Declared options, by flag name without dashes. Of the URL options, these win.
+    /// The declared options, by flag name without leading dashes. They override the URL fields.
     pub settings: BTreeMap<String, String>,
-    /// Environment that the release needs on this host, such as ETCD_UNSUPPORTED_ARCH.
+    /// The environment variables that the release needs on this host, such as ETCD_UNSUPPORTED_ARCH.
     pub environment: BTreeMap<String, String>,
-    /// It tells systemd once it is ready (2.2 and later do).
+    /// Whether the version notifies systemd when it is ready (2.2 and later).
     #[serde(default)]
     pub tells_ready: bool,
-    /// The user's own template of the unit: what was planned is what is written. The built-in one where there is none.
+    /// The user's unit template, stored here so that the planned unit is the one that is written. If it is absent, the
+    /// built-in template is used.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unit_template: Option<UnitTemplate>,
 }
 
-/// The text of a template, and where it came from.
+/// A template's text and origin.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct UnitTemplate {
@@ -58,7 +59,7 @@ pub struct UnitTemplate {
 }
 
 impl CreateSpec {
-    /// Where the member will live.
+    /// Returns the member's planned location.
     pub fn site(&self) -> Result<Site, RuntimeError> {
         let layout = layout(&self.runtime);
         let wal_dir = self.settings.get("wal-dir").filter(|dir| !dir.is_empty());
@@ -69,7 +70,7 @@ impl CreateSpec {
         )
     }
 
-    /// Environment as `NAME=VALUE`, checked.
+    /// Returns the validated environment as `NAME=VALUE` entries.
     pub(super) fn environment(&self) -> Result<Vec<String>, RuntimeError> {
         self.environment
             .iter()
@@ -86,7 +87,7 @@ impl CreateSpec {
     }
 }
 
-/// The arguments of a new member. Each is one word, `--flag=value`, so that no value is taken for a flag.
+/// Returns the arguments of a new member. Each has the form `--flag=value`, so that no value is mistaken for a flag.
 pub fn member_args(spec: &CreateSpec) -> Result<Vec<String>, RuntimeError> {
     let initial: Vec<String> = spec.initial_cluster.iter().map(|(name, url)| format!("{name}={url}")).collect();
     let mut options = vec![
@@ -103,12 +104,12 @@ pub fn member_args(spec: &CreateSpec) -> Result<Vec<String>, RuntimeError> {
     options.retain(|(name, _)| !spec.settings.contains_key(*name) || IDENTITY.contains(name));
     for (name, value) in &spec.settings {
         if IDENTITY.contains(&name.as_str()) {
-            return Err(wrong("setting", name, "follows from the member itself and cannot be set"));
+            return Err(wrong("setting", name, "is derived from the member and cannot be set"));
         }
         let plain = name.starts_with(|c: char| c.is_ascii_alphanumeric())
             && name.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'-');
         if !plain {
-            return Err(wrong("setting", name, "is not the name of a flag"));
+            return Err(wrong("setting", name, "is not a valid flag name"));
         }
         options.push((name, value.clone()));
     }
@@ -117,7 +118,7 @@ pub fn member_args(spec: &CreateSpec) -> Result<Vec<String>, RuntimeError> {
 
 fn one_line(word: String) -> Result<String, RuntimeError> {
     if word.chars().any(char::is_control) {
-        return Err(wrong("value", &word, "holds a control character"));
+        return Err(wrong("value", &word, "contains a control character"));
     }
     Ok(word)
 }

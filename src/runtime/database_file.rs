@@ -8,10 +8,11 @@ use super::scripts;
 use super::site::Site;
 use crate::host::Host;
 
-/// For finding a member's database file.
+/// The timeout for finding a member's database file.
 const FIND_DEADLINE: Duration = Duration::from_secs(60);
 
-/// Whether `member/snap/db` is known to be gone, for example because a disk was mounted over the data directory.
+/// Returns whether `member/snap/db` is known to be missing, for example because a disk was mounted over the data
+/// directory.
 pub(crate) async fn database_is_missing(host: &Host, site: &Site) -> Result<bool, RuntimeError> {
     let answer = ask(host, scripts::FIND_DATABASE, &[&site.data_dir], FIND_DEADLINE).await?;
     Ok(answer.get("missing").is_some())

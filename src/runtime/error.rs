@@ -1,4 +1,4 @@
-//! What goes wrong with a member on its host. Every message names the host, what was seen and what to do.
+//! Errors of operations on a member's host. Every message names the host, the problem and a hint.
 
 use std::fmt;
 
@@ -9,13 +9,13 @@ use crate::units::Hinted;
 pub enum RuntimeError {
     #[error(transparent)]
     Host(#[from] HostError),
-    /// The host was asked, and what it has does not allow the operation. Nothing was changed, or what was begun was undone.
+    /// The state of the host does not allow the operation. Nothing was changed, or any partial change was undone.
     #[error("{host}: {operation}: {refusal}: {seen}")]
     Refused { host: String, operation: &'static str, refusal: Refusal, seen: String },
-    /// The script did not give a whole answer; what it did is not known.
-    #[error("{host}: {operation}: no whole answer came back ({reason}); it said: {stderr}")]
+    /// The script's response was incomplete, so it is unknown what it did.
+    #[error("{host}: {operation}: incomplete response ({reason}); stderr: {stderr}")]
     Answer { host: String, operation: &'static str, reason: String, stderr: String },
-    /// A value that must not get into a script, a path or a unit file.
+    /// A value that is unsafe to use in a script, a path or a unit file.
     #[error("{what} {value:?} {rule}")]
     Value { what: &'static str, value: String, rule: &'static str },
     #[error("template {name}: {reason}")]
@@ -27,7 +27,7 @@ impl Hinted for RuntimeError {
         let hint: &str = match self {
             Self::Host(error) => return error.hints(),
             Self::Refused { refusal, .. } => refusal.fix(),
-            Self::Template { .. } => "correct the template, or remove it to use the built-in one",
+            Self::Template { .. } => "fix the template, or remove it to use the built-in one",
             _ => return Vec::new(),
         };
         vec![hint.to_owned()]
@@ -37,13 +37,13 @@ impl Hinted for RuntimeError {
 /// Why a host's state does not allow an operation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Refusal {
-    /// Something that must be there is not.
+    /// Something that must exist is missing.
     Missing,
-    /// Something that must not be there is.
+    /// Something that must not exist already does.
     Exists,
-    /// A process still uses it.
+    /// A process is still using it.
     Busy,
-    /// The file is neither what it was nor what it should become.
+    /// The file has neither its old nor its new digest.
     Digest,
     NoSpace,
     ReadOnly,
@@ -53,9 +53,9 @@ pub enum Refusal {
     LinkInside,
     Capabilities,
     NotPrepared,
-    /// A copy that was to stay as it is was written to.
+    /// A copy that must stay unchanged was modified.
     Changed,
-    /// A command failed for another reason; it is in what was seen.
+    /// A command failed for another reason, which the message gives.
     Failed,
 }
 
@@ -80,29 +80,33 @@ impl Refusal {
         })
     }
 
-    /// What a person does about it.
+    /// Returns the hint for the user.
     pub fn fix(self) -> &'static str {
         match self {
-            Self::Missing => "check that the path or unit in the spec is the one on the host",
-            Self::Exists => "look at what is there; remove it if nobody needs it, or adopt it",
+            Self::Missing => "check that the path or unit in the spec matches the one on the host",
+            Self::Exists => "inspect what exists there, then adopt it, or remove it if it is not needed",
             Self::Busy => {
-                "find out who started it (a watchdog such as monit, puppet, cron, somebody), pause that, and run this again"
+                "find out what started it (a watchdog such as monit, Puppet, cron or a person), pause that, and run \
+                 this again"
             }
-            Self::Digest => "somebody else replaced this file: find out who, then plan again",
-            Self::NoSpace => "free space there, then run it again",
-            Self::ReadOnly => "see why the file system is read-only (dmesg), and mount it writable",
+            Self::Digest => "find out what replaced this file, then plan again",
+            Self::NoSpace => "free up space there, then run this again",
+            Self::ReadOnly => "find out why the file system is read-only (dmesg), and remount it writable",
             Self::Permission => {
                 "check the owner, mode and attributes (lsattr) of that path; unless quorate already runs as root there, set become = \"sudo\""
             }
-            Self::NotExecutable => "see the mode of the file and whether its file system is mounted noexec",
-            Self::Masked => "systemctl unmask it",
-            Self::LinkInside => "replace the link by what it leads to, or use --wal-dir: a copy would not hold it",
-            Self::Capabilities => {
-                "give them to the unit instead (AmbientCapabilities=), and remove them with setcap -r"
+            Self::NotExecutable => "check the file's mode, and whether its file system is mounted noexec",
+            Self::Masked => "unmask the unit with systemctl unmask",
+            Self::LinkInside => {
+                "replace the link with its target, or use --wal-dir, because a copy would not include the linked data"
             }
-            Self::NotPrepared => "run it again: what was made ready before the stop is gone",
-            Self::Changed => "somebody has used that copy: it is no point to go back to any more",
-            Self::Failed => "see what the host said, and the log of the member",
+            Self::Capabilities => {
+                "give the capabilities to the unit instead (AmbientCapabilities=), and remove them from the file \
+                 with setcap -r"
+            }
+            Self::NotPrepared => "run this again, because the files that were staged before the stop are gone",
+            Self::Changed => "do not use that copy as a rollback point, because it has been modified",
+            Self::Failed => "check the host's output and the member's log",
         }
     }
 }
@@ -110,19 +114,19 @@ impl Refusal {
 impl fmt::Display for Refusal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::Missing => "not there",
-            Self::Exists => "there already",
+            Self::Missing => "not found",
+            Self::Exists => "already exists",
             Self::Busy => "in use",
-            Self::Digest => "not the file that was expected",
+            Self::Digest => "unexpected file contents",
             Self::NoSpace => "no space left",
             Self::ReadOnly => "read-only",
             Self::Permission => "not permitted",
             Self::NotExecutable => "cannot be executed",
             Self::Masked => "masked",
-            Self::LinkInside => "a symbolic link inside the data",
+            Self::LinkInside => "symbolic link inside the data directory",
             Self::Capabilities => "has file capabilities",
-            Self::NotPrepared => "not made ready",
-            Self::Changed => "changed since",
+            Self::NotPrepared => "not staged",
+            Self::Changed => "modified",
             Self::Failed => "failed",
         })
     }

@@ -1,4 +1,4 @@
-//! Door for [`crate::fuzzing`]: what scripts on a host answer.
+//! The entry point for [`crate::fuzzing`] that takes script responses from a host.
 
 use super::answer::{Answer, clean};
 use super::service::{Death, MemberNow, ProcessNow, StartOutcome, StopOutcome, UnitState, now, started, stopped};
@@ -10,7 +10,7 @@ use crate::view::{Style, error_text};
 
 const NONCE: &str = "n";
 
-/// Longest text that is kept of what a host said: 2000 bytes, one more character, and the sign that it goes on.
+/// The maximum length of sanitized host output: 2000 bytes, one more character, and the ellipsis.
 const LONGEST: usize = 2016;
 
 fn texts<'a>(texts: impl IntoIterator<Item = &'a String>) {
@@ -32,7 +32,7 @@ fn judge<T>(result: Result<T, RuntimeError>) -> Option<T> {
     result.map_err(shown).ok()
 }
 
-/// An answer, and all that is ever read from one.
+/// Parses a response and exercises every accessor.
 pub fn answer(stdout: &[u8]) {
     let Some(answer) = judge(Answer::read("m1", "stop", NONCE, stdout, stdout)) else { return };
     texts(&answer.texts("log"));

@@ -1,5 +1,5 @@
-//! What quorate left on a host: staged and kept releases, rollback points, replaced data, halves of files. Listed, and
-//! removed when somebody else has decided that. Only names that quorate itself gives are looked at.
+//! Lists what quorate has left on a host (staged and saved releases, rollback points, replaced data and partial files),
+//! and removes what the caller selects. Only names that quorate generates are considered.
 
 use std::time::Duration;
 
@@ -11,19 +11,19 @@ use super::error::RuntimeError;
 use super::scripts;
 use super::site::Site;
 
-/// To measure large folders on a slow disk.
+/// The timeout for measuring large directories on a slow disk.
 const LIST: Duration = Duration::from_secs(300);
 
-/// To remove them.
+/// The timeout for removing them.
 const REMOVE: Duration = Duration::from_secs(1800);
 
-/// Most paths that one script is given: all arguments together are one word of the remote shell.
+/// The maximum number of paths for one script call. All arguments together form one word in the remote shell.
 const MOST_AT_ONCE: usize = 20;
 
-/// Most leftovers of one member that are listed.
+/// The maximum number of leftovers that are listed for one member.
 const MOST_LISTED: usize = 10_000;
 
-/// One thing that is there.
+/// A file or directory that quorate has left on a host.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Leftover {
     pub kind: LeftoverKind,
@@ -33,46 +33,46 @@ pub struct Leftover {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum LeftoverKind {
-    /// `STORE/VERSION`: a release that was staged, or an old binary that was kept.
+    /// `STORE/VERSION`: a staged release, or a saved old binary.
     Release { version: Version },
-    /// The same, and some process runs from it.
+    /// A release directory from which a process is running.
     UsedRelease,
-    /// `DATA.quorate-RUN-vVERSION`, with its note.
+    /// `DATA.quorate-RUN-vVERSION`, with its marker file.
     RollbackPoint { run: String, version: Version },
-    /// `DATA.quorate-replaced-RUN`: the data that a rollback or restore put aside.
+    /// `DATA.quorate-replaced-RUN`: the data that a rollback or restore moved aside.
     Replaced { run: String },
-    /// `DATA.quorate-in-RUN`, `DATA.quorate-restoring-RUN`: data that was to come in.
+    /// `DATA.quorate-in-RUN` or `DATA.quorate-restoring-RUN`: data that was staged to replace the member's.
     Incoming { run: String },
-    /// `DATA.quorate-replacing`: data is being replaced right now, or that was broken off.
+    /// `DATA.quorate-replacing`: the marker file of a data replacement that is in progress or was interrupted.
     Note,
-    /// Half of something: a copy, a transfer, a swap, a backup that was broken off.
+    /// The partial result of an interrupted copy, transfer, swap or backup.
     Part,
-    /// Begins as quorate's names do, and is none that is known.
+    /// A name with quorate's prefix that matches no known pattern.
     Unknown,
 }
 
-/// What came of a removal.
+/// The result of a removal.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Removed {
     pub gone: Vec<String>,
-    /// With the reason.
+    /// The paths that were not removed, each with the reason.
     pub kept: Vec<String>,
 }
 
-/// Lists what is there for one member.
+/// Lists the leftovers of one member.
 pub async fn leftovers(host: &Host, site: &Site, store: &str) -> Result<Vec<Leftover>, RuntimeError> {
     let answer = ask(host, scripts::LEFTOVERS, &places(site, store), LIST).await?;
     let lines = answer.all("left");
     if lines.len() > MOST_LISTED {
-        return Err(answer.broken(&format!("it lists {} things", lines.len()), ""));
+        return Err(answer.broken(&format!("it lists too many entries ({})", lines.len()), ""));
     }
     lines
         .into_iter()
-        .map(|line| read(line).ok_or_else(|| answer.broken(&format!("it has a line {:?}", clean(line)), "")))
+        .map(|line| read(line).ok_or_else(|| answer.broken(&format!("it has an invalid line {:?}", clean(line)), "")))
         .collect()
 }
 
-/// Removes some of what was listed. Each is looked at again.
+/// Removes the given leftovers. Each is checked again first.
 pub async fn remove_leftovers(
     host: &Host,
     site: &Site,
@@ -111,10 +111,10 @@ pub(super) fn read(line: &str) -> Option<Leftover> {
     Some(Leftover { kind, size, path })
 }
 
-/// What a name beside a data directory means.
+/// Classifies a path next to a data directory.
 fn beside(path: &str) -> LeftoverKind {
     let name = path.rsplit('/').next().unwrap_or_default();
-    // The data directory's own name may hold anything.
+    // The data directory's own name may contain anything.
     if name.contains(".part.quorate-") || name.ends_with(".json") || name.ends_with(".json.part") {
         return LeftoverKind::Part;
     }

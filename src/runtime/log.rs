@@ -1,5 +1,5 @@
-//! What a member logged during a run: from the journal and the file that a unit may write to, or from the
-//! log file of a plain process. Bounded in lines and length.
+//! Reads what a member logged during a run, from journald and any file that its unit writes to, or from the log file of
+//! a plain process. The number and length of lines are limited.
 
 use std::time::Duration;
 
@@ -10,30 +10,31 @@ use super::error::RuntimeError;
 use super::scripts::Text;
 use super::{Site, member_runtime};
 
-/// For what a member has logged since.
+/// The timeout for reading a member's log.
 pub const LOG_DEADLINE: Duration = Duration::from_secs(60);
 
-/// Most lines that are read at once.
+/// The maximum number of lines that are read at once.
 const MOST_LINES: u32 = 2000;
 
-/// A place in a member's log.
+/// A position in a member's log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LogCursor(pub(crate) String);
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LogLines {
-    /// The newest ones, at most as many as were asked for (of a unit that writes to a file, so many of either), safe to be shown.
+    /// The newest lines, up to the requested number and sanitized for display. If a unit also writes to a file, the
+    /// limit applies to each source.
     pub lines: Vec<String>,
-    /// Where the next look goes on.
+    /// The position from which the next read continues.
     pub cursor: LogCursor,
 }
 
-/// Where the log ends now.
+/// Returns the current end of the log.
 pub async fn log_cursor(host: &Host, site: &Site) -> Result<LogCursor, RuntimeError> {
     member_runtime(host, site).log_cursor().await
 }
 
-/// What was logged since `cursor`; of more than `most` lines, the newest.
+/// Returns the lines logged since `cursor`, or the newest `most` of them if there are more.
 pub async fn log_lines_since(
     host: &Host,
     site: &Site,

@@ -43,7 +43,7 @@ pub(crate) trait MemberRuntime: Send + Sync {
 
     async fn log_lines_since(&self, cursor: &LogCursor, limit: u32) -> Result<LogLines, RuntimeError> {
         if cursor.0.is_empty() {
-            // Nothing was logged yet when it was first looked at.
+            // The log was empty when the cursor was taken.
             return Ok(LogLines { lines: Vec::new(), cursor: self.log_cursor().await? });
         }
         self.read_log(&cursor.0, limit).await

@@ -1,12 +1,12 @@
-//! Runtime: what is done to one member on its host, for members that systemd runs and for plain processes.
+//! Operations on one member on its host, for both systemd units and plain processes.
 //!
-//! In: a [`Host`](crate::host::Host), a [`Site`] (where the member lives on it) and what is wanted. Out: typed results, or
-//! a [`RuntimeError`] that names the host, what was seen and what to do. Each operation is one small script
-//! (`scripts/*.sh`) that can be run again, and one exchange with the host where that is possible: a member's stop, swap
-//! and start are what its clients wait for. Digests and copies are made while it still runs.
+//! The input is a [`Host`](crate::host::Host), a [`Site`] (the member's location on it) and a request. The output is a
+//! typed result, or a [`RuntimeError`] that names the host, the problem and a hint. Each operation is one small
+//! idempotent script (`scripts/*.sh`), and takes one round trip where possible, because clients wait during a member's
+//! stop, swap and start. Digests and copies are made while the member is still running.
 //!
-//! This room never decides whether or when something is done, never talks to etcd, never sends SIGKILL, and never
-//! replaces a file or folder of which it does not know whose it is.
+//! This module never decides whether or when to do something, never talks to etcd, never sends SIGKILL, and never
+//! replaces a file or directory that it cannot identify.
 
 mod answer;
 mod binary;

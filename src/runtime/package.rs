@@ -7,7 +7,7 @@ use super::{RuntimeError, scripts};
 use crate::host::Host;
 use crate::observe::inventory::{OwningPackage, PackageManager};
 
-/// The package that installs `path`, if there is one.
+/// Returns the package that installs `path`, if there is one.
 pub(crate) async fn owning_package(
     host: &Host,
     path: &str,

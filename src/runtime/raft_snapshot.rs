@@ -1,4 +1,4 @@
-//! The raft snapshots of a member: files that etcd writes by itself, whose name says how far they reach.
+//! Finds a member's raft snapshots. etcd writes these files itself, and their names contain their raft index.
 
 use std::time::Duration;
 
@@ -9,18 +9,18 @@ use super::site::Site;
 use crate::host::Host;
 use crate::units::RaftIndex;
 
-/// For a look into one folder, and through one file of it.
+/// The timeout for listing one directory and scanning one file in it.
 const LOOK_DEADLINE: Duration = Duration::from_secs(60);
 
 /// The newest raft snapshot of a member.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RaftSnapshot {
     pub index: RaftIndex,
-    /// The first of the keys and directories of the v2 API in it, whether the member serves that API or not.
+    /// The first v2 key or directory in the snapshot, whether or not the member serves the v2 API.
     pub v2_key: Option<String>,
 }
 
-/// `None` where the member never took one.
+/// Returns the member's newest raft snapshot, or `None` if it has never taken one.
 pub async fn newest_raft_snapshot(host: &Host, site: &Site) -> Result<Option<RaftSnapshot>, RuntimeError> {
     let answer = ask(host, scripts::NEWEST_SNAP, &[&site.data_dir], LOOK_DEADLINE).await?;
     let index = answer.get("snap").and_then(RaftIndex::of_snap_file);

@@ -1,5 +1,6 @@
-//! A stopped member that joins its cluster anew: its data set aside, and one start as a member of a cluster that is there. Its
-//! configuration stays as it is: from its second start on, etcd goes by its data, and asks no more how it came to be.
+//! Lets a stopped member rejoin its cluster from scratch: moves its data aside, and starts it once as a new member of
+//! an existing cluster. Its configuration does not change, because from the second start on, etcd uses its data and
+//! ignores the bootstrap options.
 
 use std::time::Duration;
 
@@ -11,16 +12,16 @@ use super::replace::{DataPaths, RENAME_DEADLINE, check_id, checked, replace_data
 use super::scripts;
 use super::{Site, StartOutcome, member_runtime};
 
-/// What is in the place of a member's data.
+/// The state of a member's data directory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct InPlace {
-    /// etcd has written there.
+    /// Whether etcd has written data there.
     pub holds_data: bool,
-    /// There is a database of the v3 key space.
+    /// Whether there is a v3 database.
     pub has_database: bool,
-    /// Something was moved aside under this id already.
+    /// Whether data has already been moved aside under this ID.
     pub set_aside: bool,
-    /// An empty place lies ready.
+    /// Whether an empty directory is staged.
     ready: bool,
 }
 
@@ -40,8 +41,8 @@ async fn empty_ready(host: &Host, at: DataPaths<'_>, id: &str, what: &str) -> Re
     })
 }
 
-/// Moves what a stopped member has aside, and an empty place in. `None` where there is nothing. Refuses while a process has it
-/// open, and where there is no note.
+/// Moves a stopped member's data aside and replaces it with an empty directory. Returns `None` if there is no data.
+/// Refuses if a process has the data open, or if there is no marker file.
 pub async fn set_data_aside(host: &Host, at: DataPaths<'_>, id: &str) -> Result<Option<String>, RuntimeError> {
     if !empty_ready(host, at, id, "lay").await?.ready {
         return Ok(None);
@@ -49,8 +50,8 @@ pub async fn set_data_aside(host: &Host, at: DataPaths<'_>, id: &str) -> Result<
     Ok(Some(replace_data(host, at, id).await?.aside))
 }
 
-/// Starts a member with `more` arguments for this start alone, after those that it is configured with, and watches it as
-/// [`start`] does. Where systemd runs it, what says so is taken away by [`end_joining`].
+/// Starts a member with `more` appended to its configured arguments for this start only, and watches it as [`start`]
+/// does. Under systemd, [`end_joining`] removes the override.
 pub async fn start_joining(
     host: &Host,
     site: &Site,
@@ -60,7 +61,7 @@ pub async fn start_joining(
     member_runtime(host, site).start_joining(more, watch).await
 }
 
-/// The next start goes by the member's own configuration again.
+/// Removes the override, so that the next start uses the member's own configuration.
 pub async fn end_joining(host: &Host, site: &Site) -> Result<(), RuntimeError> {
     member_runtime(host, site).end_joining().await
 }

@@ -1,5 +1,5 @@
-//! Other data in the place of a stopped member's: laid ready beside it, then moved in by renames. What was there is moved
-//! aside, never deleted. The names are in [`crate::plan::model::Replacement`]'s file.
+//! Replaces a stopped member's data. The new data is staged next to it and then moved in with renames. The old data is
+//! moved aside, never deleted. The names are documented in the file that defines [`crate::plan::model::Replacement`].
 
 use std::time::Duration;
 
@@ -12,39 +12,39 @@ use super::error::RuntimeError;
 use super::scripts;
 use super::site::check_path;
 
-/// For renames and small files on a slow disk, with a flush.
+/// The timeout for renaming, writing small files and flushing on a slow disk.
 pub(super) const RENAME_DEADLINE: Duration = Duration::from_secs(120);
 
-/// Most bytes of a note: it is one argument of a script, and Linux takes 128 KiB in one.
+/// The maximum size of a marker file. It is passed as one script argument, which Linux limits to 128 KiB.
 const MOST_NOTE: usize = 100 * 1024;
 
-/// Where a member's data is.
+/// The location of a member's data.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct DataPaths<'a> {
     pub data: &'a str,
-    /// Outside the data directory.
+    /// The WAL directory, if it is outside the data directory.
     pub wal: Option<&'a str>,
 }
 
-/// A copy that lies ready.
+/// A staged copy.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Laid {
     pub size: Bytes,
-    /// False when it lay there already, or is in place.
+    /// False if it was already staged or already in place.
     pub copied: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Replaced {
-    /// Where what was there is now.
+    /// Where the old data is now.
     pub aside: String,
-    /// False when it was done already.
+    /// False if the data had already been replaced.
     pub replaced: bool,
 }
 
-/// Copies a rollback point beside the member's data. Refuses a point that was written to since it was taken. Run again, it
-/// keeps a whole copy, and, where the copy is in place already, sees whether the member has run on it since: then it lays
-/// a new one ready.
+/// Stages a copy of a rollback point next to the member's data. Refuses a point that has been modified since it was
+/// taken. If it is called again, it keeps a complete copy. If the copy is already in place and the member has run on
+/// it, it stages a new one.
 pub async fn lay_ready(
     host: &Host,
     to: DataPaths<'_>,
@@ -65,26 +65,26 @@ pub async fn lay_ready(
     })
 }
 
-/// Writes the note beside the data directory, and puts it on the disk. Says where it is.
+/// Writes and flushes the marker file next to the data directory, and returns its path.
 pub async fn mark_replacement(host: &Host, at: DataPaths<'_>, note: &str) -> Result<String, RuntimeError> {
     let (data, wal) = checked(at)?;
     if note.len() > MOST_NOTE || note.contains('\n') {
         let value = note.chars().take(80).collect();
-        return Err(RuntimeError::Value { what: "note", value, rule: "is too long, or of more than one line" });
+        return Err(RuntimeError::Value { what: "marker file", value, rule: "is too long or contains a line break" });
     }
     let answer = ask(host, scripts::MARK_REPLACEMENT, &[&data, &wal, note], RENAME_DEADLINE).await?;
     Ok(answer.need("path")?.to_owned())
 }
 
-/// Moves the data of a stopped member aside, and what lies ready in its place. Refuses while a process has it open, and
-/// where there is no note.
+/// Moves a stopped member's data aside and moves the staged data in. Refuses if a process has the data open, or if
+/// there is no marker file.
 pub async fn replace_data(host: &Host, at: DataPaths<'_>, id: &str) -> Result<Replaced, RuntimeError> {
     let (data, wal) = checked(at)?;
     let answer = ask(host, scripts::REPLACE_DATA, &[&data, &wal, check_id(id)?], RENAME_DEADLINE).await?;
     Ok(Replaced { aside: answer.need("aside")?.to_owned(), replaced: answer.need("replaced")? == "yes" })
 }
 
-/// Removes the note, and copies that were laid ready and never used.
+/// Removes the marker file, and any staged copies that were never used.
 pub async fn unmark_replacement(host: &Host, at: DataPaths<'_>) -> Result<(), RuntimeError> {
     let (data, wal) = checked(at)?;
     ask(host, scripts::UNMARK_REPLACEMENT, &[&data, &wal], RENAME_DEADLINE).await.map(drop)
@@ -95,12 +95,12 @@ pub(super) fn checked(paths: DataPaths<'_>) -> Result<(String, String), RuntimeE
     Ok((check_path("data directory", paths.data)?, wal))
 }
 
-/// It becomes part of a name.
+/// Validates a run ID, which becomes part of a file name.
 pub(super) fn check_id(id: &str) -> Result<&str, RuntimeError> {
     let plain = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
     if !id.is_empty() && id.len() <= 64 && id.chars().all(plain) {
         return Ok(id);
     }
     let value = id.chars().take(80).collect();
-    Err(RuntimeError::Value { what: "run id", value, rule: "is not made of letters, digits, - and _" })
+    Err(RuntimeError::Value { what: "run ID", value, rule: "must consist of letters, digits, - and _" })
 }

@@ -1,5 +1,5 @@
-//! Restores a backup beside a member's data directory, while the member still runs: afterwards `DATA.quorate-in-ID` is what
-//! can take the place of `DATA`, with the owner, mode and label that it has.
+//! Restores a backup next to a member's data directory while the member is still running. The result,
+//! `DATA.quorate-in-ID`, has the owner, mode and label of `DATA` and can replace it.
 
 use std::path::Path;
 use std::time::Duration;
@@ -12,46 +12,46 @@ use super::error::RuntimeError;
 use super::scripts;
 use super::site::{Site, check_path};
 
-/// For a look at what is there.
+/// The timeout for checking the current state.
 const SHORT: Duration = Duration::from_secs(60);
 
-/// For a restore of whatever size, and more for each of these bytes.
+/// The base timeout of a restore, and the rate at which its size adds to that.
 const LEAST: Duration = Duration::from_secs(120);
 const BYTES_A_SECOND: u64 = 4 * 1024 * 1024;
 
-/// What etcd lays out at its first start, whatever the data: a WAL file and the one after it.
+/// The disk space that etcd allocates at its first start, whatever the data: the current WAL file and the next one.
 pub const FIRST_LOG: Bytes = Bytes::mebi(2 * 64);
 
-/// A member's data to be restored.
+/// A request to restore one member's data.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RestoreRequest<'a> {
-    /// Names what is made: the id of the run.
+    /// The ID of the run, which is used in the names of the new files.
     pub id: &'a str,
-    /// Whom it shall belong to where there is no data directory yet.
+    /// The owner to use if there is no data directory yet.
     pub user: Option<&'a str>,
     pub from: RestoreFrom<'a>,
-    /// What is sent: a file on the controller.
+    /// The file on the controller to send.
     pub file: &'a Path,
     pub size: Bytes,
     pub sha256: Sha256,
 }
 
-/// What the sent file is, and what becomes of it.
+/// The type of the file that is sent, and how it is restored.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RestoreFrom<'a> {
-    /// A v3 snapshot, restored with a tool of the release on the host.
+    /// A v3 snapshot, which is restored on the host with a tool from the release.
     Snapshot {
         tool: &'a str,
         identity: Identity<'a>,
         unsupported_arch: Option<&'a str>,
-        /// The tool's `--bump-revision`, which goes with `--mark-compacted`.
+        /// The tool's `--bump-revision`, which is used with `--mark-compacted`.
         bump_revision: Option<u64>,
     },
-    /// A packed data directory, only to be unpacked.
+    /// A packed data directory, which only needs to be unpacked.
     DataDir,
 }
 
-/// Who the member will be in the restored cluster.
+/// The member's identity in the restored cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Identity<'a> {
     pub name: &'a MemberName,
@@ -60,18 +60,18 @@ pub struct Identity<'a> {
     pub token: &'a str,
 }
 
-/// What lies ready.
+/// The staged result of a restore.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LaidReady {
     pub path: String,
     pub size: Bytes,
-    /// Files and folders of others in the data directory that are too large to be taken along.
+    /// Unrelated files and directories in the data directory that are too large to carry over.
     pub left: Vec<String>,
-    /// It lay there already, whole, by an earlier try of the same run.
+    /// Whether an earlier attempt of the same run had already staged it completely.
     pub already: bool,
 }
 
-/// Sends the backup and restores it beside the member's data directory. Can be done again.
+/// Sends the backup and restores it next to the member's data directory. It is safe to repeat.
 pub async fn restore_beside(
     host: &Host,
     site: &Site,
@@ -84,7 +84,7 @@ pub async fn restore_beside(
     let need = (needed(request.size).0 / 1024).to_string();
     let room = ask(host, scripts::RESTORE_ROOM, &[&site.data_dir, wal, id, &need, user], SHORT).await?;
     if room.need("state")? != "already" {
-        let folder = check_path("folder", room.need("room")?)?;
+        let folder = check_path("directory", room.need("room")?)?;
         let name = match request.from {
             RestoreFrom::Snapshot { .. } => "snapshot.db",
             RestoreFrom::DataDir => "data.tar.gz",
@@ -113,15 +113,15 @@ pub async fn restore_beside(
     })
 }
 
-/// What a restore of so many bytes takes beside the data directory: the file that is sent, what is made of it, and what
-/// etcd adds at its start.
+/// Returns the disk space that a restore of this size needs next to the data directory: the file that is sent, the
+/// restored data, and what etcd allocates at startup.
 #[must_use]
 pub fn needed(size: Bytes) -> Bytes {
     Bytes(size.0.saturating_mul(2).saturating_add(FIRST_LOG.0))
 }
 
 impl Identity<'_> {
-    /// `--initial-cluster`, and the member's own `--initial-advertise-peer-urls`.
+    /// Returns the values of `--initial-cluster` and of the member's `--initial-advertise-peer-urls`.
     fn as_options(&self) -> Result<(String, String), RuntimeError> {
         let mut initial = Vec::new();
         let mut own = Vec::new();
@@ -152,7 +152,7 @@ fn check_id(id: &str) -> Result<&str, RuntimeError> {
         return Ok(id);
     }
     let value = id.chars().take(80).collect();
-    Err(RuntimeError::Value { what: "run id", value, rule: "is not made of letters, digits, - and _" })
+    Err(RuntimeError::Value { what: "run ID", value, rule: "must consist of letters, digits, - and _" })
 }
 
 #[cfg(test)]

@@ -1,5 +1,6 @@
-//! Rollback points: a member's data directory as it was when it was stopped, beside it on the same disk. Put back all
-//! together, and started in the one safe order, they take a cluster back.
+//! A rollback point is a copy of a member's data directory, taken when the member was stopped and kept next to it on
+//! the same disk. Restoring all members' points together, and starting them in the one safe order, rolls back a
+//! cluster.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -14,52 +15,57 @@ use super::replace::{RENAME_DEADLINE, check_id};
 use super::scripts;
 use super::site::{Site, check_path};
 
-/// To put a large copy on a slow disk.
+/// The timeout for flushing a large copy to a slow disk.
 pub const FLUSH_DEADLINE: Duration = Duration::from_secs(1800);
 
-/// What a rollback point is of.
+/// The metadata of a rollback point that is to be taken.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CopyRequest {
     pub member: MemberName,
-    /// Id of the run that takes it.
+    /// The ID of the run that takes it.
     pub run: String,
-    /// Version that the member had until now.
+    /// The version that the member has run until now.
     pub version: Version,
     pub raft_index: Option<RaftIndex>,
-    /// Of the cluster that the member is of: a point goes back only together with those of the same one.
+    /// The member's cluster. A point is restored only together with points of the same cluster.
     pub cluster_id: Option<ClusterId>,
     pub member_id: Option<MemberId>,
-    /// Ids of all members of that cluster then: a point of one that was removed before goes back with no other.
+    /// The IDs of all members of the cluster at that time. The point of a member that had already been removed is never
+    /// restored with the others.
     pub listed: BTreeSet<MemberId>,
-    /// Where its peers reach the member: there they would look for it again.
+    /// The member's peer URLs, where its peers would look for it after a rollback.
     pub peer_urls: Vec<String>,
-    /// RFC 3339 in UTC, for people.
+    /// The time in RFC 3339 format (UTC), for display.
     pub taken_at: String,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RollbackPoint {
-    /// `DATA.quorate-RUN-vVERSION`; the note is beside it, with `.json` after the name.
+    /// `DATA.quorate-RUN-vVERSION`. Its marker file has the same name plus `.json`.
     pub path: String,
     pub wal_path: Option<String>,
     pub size: Bytes,
     pub took: Duration,
-    /// False when an equal copy of this run was there already.
+    /// False if this run had already made an identical copy.
     pub copied: bool,
 }
 
 impl CopyRequest {
-    /// What is added to the name of the data directory, after `.quorate-`.
+    /// Returns the suffix that follows `.quorate-` in the name of the copy.
     fn suffix(&self) -> Result<String, RuntimeError> {
         let plain = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
         if self.run.is_empty() || self.run.len() > 64 || !self.run.chars().all(plain) {
             let value = self.run.chars().take(80).collect();
-            return Err(RuntimeError::Value { what: "run id", value, rule: "is not made of letters, digits, - and _" });
+            return Err(RuntimeError::Value {
+                what: "run ID",
+                value,
+                rule: "must consist of letters, digits, - and _",
+            });
         }
         Ok(format!("{}-v{}", self.run, self.version))
     }
 
-    /// The script adds how many files of log and snapshots the copy has.
+    /// Returns the contents of the marker file. The script adds the number of WAL and snapshot files in the copy.
     fn note(&self) -> String {
         serde_json::json!({
             "format": 1,
@@ -77,9 +83,9 @@ impl CopyRequest {
     }
 }
 
-/// Copies the data of a stopped member. Owner, modes, times and attributes are kept; blocks are shared where the file
-/// system can. Refuses while a process has the data open. An equal copy of the same run is kept; one that is older than
-/// the data is made again. Not flushed: see [`flush_rollback_point`].
+/// Copies a stopped member's data, preserving owner, modes, times and attributes, and sharing blocks if the file system
+/// can. Refuses if a process has the data open. An identical copy from the same run is reused, and one that is older
+/// than the data is made again. The copy is not flushed: see [`flush_rollback_point`].
 pub async fn copy_data_dir(
     host: &Host,
     site: &Site,
@@ -102,17 +108,18 @@ pub async fn copy_data_dir(
     })
 }
 
-/// Puts a copy on the disk, so that it outlives a power cut. For when the member is up again: nobody waits for it then.
+/// Flushes a copy to disk, so that it survives a power failure. Call it after the member is back up, so that no client
+/// waits for it.
 pub async fn flush_rollback_point(host: &Host, point: &RollbackPoint) -> Result<(), RuntimeError> {
     ask(host, scripts::FLUSH, &folders(point), FLUSH_DEADLINE).await.map(drop)
 }
 
-/// Notes a digest of the copy beside it: should the disk forget a part of it, that is told before any member is stopped for it.
+/// Stores a digest next to the copy, so that corruption is detected before any member is stopped for a rollback.
 pub async fn seal_rollback_point(host: &Host, point: &RollbackPoint) -> Result<(), RuntimeError> {
     ask(host, scripts::SEAL, &folders(point), FLUSH_DEADLINE).await.map(drop)
 }
 
-/// Notes that these points of a member are of a history that run `run` gives up, by going back to before they were taken.
+/// Marks these points as part of a history that `run` abandons by rolling back to before they were taken.
 pub async fn give_up_points(host: &Host, run: &str, points: &[String]) -> Result<(), RuntimeError> {
     if points.is_empty() {
         return Ok(());

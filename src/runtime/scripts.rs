@@ -1,4 +1,4 @@
-//! The scripts that run on hosts, put together at build time. They are constant: values reach them only as arguments.
+//! The scripts that run on hosts, assembled at build time. They are constant, and values reach them only as arguments.
 
 macro_rules! scripts {
     ($($name:ident = $word:literal, [$($part:literal),+];)+) => {
@@ -12,7 +12,7 @@ macro_rules! scripts {
     };
 }
 
-/// One script: its name in messages, and all of its text.
+/// A script's name in messages, and its full text.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Text {
     pub name: &'static str,
@@ -23,43 +23,43 @@ scripts! {
     FOLDER = "stage", ["lib-common.sh", "folder.sh"];
     DIGESTS = "check staged files", ["lib-common.sh", "digests.sh"];
     PREFLIGHT = "preflight", ["lib-common.sh", "preflight.sh"];
-    KEEP = "keep the old binary", ["lib-common.sh", "lib-keep.sh", "keep.sh"];
-    NEWEST_SNAP = "look for the newest raft snapshot", ["lib-common.sh", "newest-snap.sh"];
+    KEEP = "save the old binary", ["lib-common.sh", "lib-keep.sh", "keep.sh"];
+    NEWEST_SNAP = "find the newest raft snapshot", ["lib-common.sh", "newest-snap.sh"];
     FIND_DATABASE = "find the database file", ["lib-common.sh", "find-database.sh"];
-    FIND_KEPT = "find a kept binary", ["lib-common.sh", "find-kept.sh"];
+    FIND_KEPT = "find a saved binary", ["lib-common.sh", "find-kept.sh"];
     PREPARE_SWAP = "prepare the swap", ["lib-common.sh", "lib-keep.sh", "lib-package.sh", "prepare-swap.sh"];
     PACKAGE = "find the owning package", ["lib-common.sh", "lib-package.sh", "package.sh"];
     COMMIT_SWAP = "swap the binary", ["lib-common.sh", "commit-swap.sh"];
-    PUT_BACK = "put the old binary back", ["lib-common.sh", "put-back.sh"];
+    PUT_BACK = "restore the old binary", ["lib-common.sh", "put-back.sh"];
     DISCARD_SWAP = "discard a prepared swap", ["lib-common.sh", "discard-swap.sh"];
     LAY_SETTINGS = "change the settings", ["lib-common.sh", "lay-settings.sh"];
     COPY_DATA = "copy the data directory", ["lib-common.sh", "copy-data.sh"];
-    COPIED = "see how far the copy is", ["lib-common.sh", "copied.sh"];
+    COPIED = "check the copy's progress", ["lib-common.sh", "copied.sh"];
     FLUSH = "flush the copy", ["lib-common.sh", "flush.sh"];
-    SEAL = "read the copy", ["lib-common.sh", "seal.sh"];
-    GIVE_UP_POINTS = "give rollback points up", ["lib-common.sh", "give-up-points.sh"];
-    LAY_READY = "lay a copy ready", ["lib-common.sh", "lib-replace.sh", "lay-ready.sh"];
-    MARK_REPLACEMENT = "write the note", ["lib-common.sh", "lib-replace.sh", "mark-replacement.sh"];
+    SEAL = "hash the copy", ["lib-common.sh", "seal.sh"];
+    GIVE_UP_POINTS = "abandon rollback points", ["lib-common.sh", "give-up-points.sh"];
+    LAY_READY = "stage a copy", ["lib-common.sh", "lib-replace.sh", "lay-ready.sh"];
+    MARK_REPLACEMENT = "write the marker file", ["lib-common.sh", "lib-replace.sh", "mark-replacement.sh"];
     REPLACE_DATA = "replace the data", ["lib-common.sh", "lib-replace.sh", "replace-data.sh"];
-    EMPTY_READY = "look at the data", ["lib-common.sh", "lib-replace.sh", "empty-ready.sh"];
-    UNMARK_REPLACEMENT = "remove the note", ["lib-common.sh", "lib-replace.sh", "unmark-replacement.sh"];
+    EMPTY_READY = "inspect the data", ["lib-common.sh", "lib-replace.sh", "empty-ready.sh"];
+    UNMARK_REPLACEMENT = "remove the marker file", ["lib-common.sh", "lib-replace.sh", "unmark-replacement.sh"];
     STOP_SYSTEMD = "stop", ["lib-common.sh", "lib-systemd.sh", "stop-systemd.sh"];
     START_SYSTEMD = "start", ["lib-common.sh", "lib-systemd.sh", "start-systemd.sh"];
-    START_JOINING = "say that it joins", ["lib-common.sh", "lib-systemd.sh", "start-joining.sh"];
-    END_JOINING = "forget that it joined", ["lib-common.sh", "lib-systemd.sh", "end-joining.sh"];
-    NOW_SYSTEMD = "look at the member", ["lib-common.sh", "lib-systemd.sh", "now-systemd.sh"];
+    START_JOINING = "add the join options", ["lib-common.sh", "lib-systemd.sh", "start-joining.sh"];
+    END_JOINING = "remove the join options", ["lib-common.sh", "lib-systemd.sh", "end-joining.sh"];
+    NOW_SYSTEMD = "check the member", ["lib-common.sh", "lib-systemd.sh", "now-systemd.sh"];
     LOG_SYSTEMD = "read the log", ["lib-common.sh", "lib-systemd.sh", "log-systemd.sh"];
     CREATE_SYSTEMD = "create the member", ["lib-common.sh", "lib-systemd.sh", "create-systemd.sh"];
     STOP_PROCESS = "stop", ["lib-common.sh", "lib-process.sh", "stop-process.sh"];
     START_PROCESS = "start", ["lib-common.sh", "lib-process.sh", "start-process.sh"];
-    NOW_PROCESS = "look at the member", ["lib-common.sh", "lib-process.sh", "now-process.sh"];
+    NOW_PROCESS = "check the member", ["lib-common.sh", "lib-process.sh", "now-process.sh"];
     LOG_PROCESS = "read the log", ["lib-common.sh", "lib-process.sh", "log-process.sh"];
     CREATE_PROCESS = "create the member", ["lib-common.sh", "lib-process.sh", "create-process.sh"];
-    RESTORE_ROOM = "make room for a restore", ["lib-common.sh", "lib-replace.sh", "lib-restore.sh", "restore-room.sh"];
+    RESTORE_ROOM = "prepare for a restore", ["lib-common.sh", "lib-replace.sh", "lib-restore.sh", "restore-room.sh"];
     RESTORE_SNAPSHOT = "restore the snapshot", ["lib-common.sh", "lib-replace.sh", "lib-restore.sh", "restore-snapshot.sh"];
     UNPACK_DATA = "unpack the data directory", ["lib-common.sh", "lib-replace.sh", "lib-restore.sh", "unpack-data.sh"];
-    LEFTOVERS = "list what was left", ["lib-common.sh", "lib-leftovers.sh", "leftovers.sh"];
-    REMOVE_LEFTOVERS = "remove what was left", ["lib-common.sh", "lib-leftovers.sh", "remove-leftovers.sh"];
+    LEFTOVERS = "list leftovers", ["lib-common.sh", "lib-leftovers.sh", "leftovers.sh"];
+    REMOVE_LEFTOVERS = "remove leftovers", ["lib-common.sh", "lib-leftovers.sh", "remove-leftovers.sh"];
     REMOVE_PROCESS = "remove the member", ["lib-common.sh", "lib-process.sh", "remove-process.sh"];
 }
 

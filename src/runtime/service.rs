@@ -1,4 +1,4 @@
-//! Stop, start, and what runs right now.
+//! Stops and starts a member, and reports what is currently running.
 
 use std::time::Duration;
 
@@ -10,28 +10,29 @@ use super::error::RuntimeError;
 use super::member_runtime;
 use super::site::Site;
 
-/// What an exchange may take on top of what it waits for.
+/// The extra time that a script may take beyond what it waits for.
 pub(super) const MARGIN: Duration = Duration::from_secs(30);
 
-/// Last lines of the log that come with a death.
+/// The number of log lines that are reported when a member dies.
 pub(super) const LAST_LINES: &str = "20";
 
-/// How long a plain process is watched after its start; a unit of Type=notify says by itself when it serves.
+/// How long a plain process is watched after it starts. A Type=notify unit reports its own readiness.
 pub(crate) const START_WATCH: Duration = Duration::from_millis(60);
 
 const SIGTERM: i32 = 15;
 
-/// How a process ended.
+/// How a process exited.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Exit {
     Code(i32),
     Signal(i32),
-    /// The kernel killed it for want of memory (systemd says so).
+    /// systemd reports that the kernel's OOM killer killed it.
     OutOfMemory,
 }
 
 impl Exit {
-    /// etcd sends itself the signal again that stopped it; as PID 1 it exits with 0, under a wrapper with 143.
+    /// Returns whether this is a clean stop. etcd re-raises the signal that stopped it. As PID 1 it exits with 0, and
+    /// under a wrapper with 143.
     #[must_use]
     pub fn is_clean(self) -> bool {
         matches!(self, Self::Code(0 | 143) | Self::Signal(SIGTERM))
@@ -42,9 +43,9 @@ impl std::fmt::Display for Exit {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             Self::Code(code) => write!(f, "exit status {code}"),
-            // With cgroups of version 1 systemd cannot tell.
+            // With cgroups v1, systemd cannot detect an OOM kill.
             Self::Signal(9) => f.write_str(
-                "killed by signal 9: by the kernel for want of memory (`journalctl -k` would say so), or by somebody",
+                "killed by signal 9, either by the kernel's OOM killer (check `journalctl -k`) or by another process",
             ),
             Self::Signal(signal) => write!(f, "killed by signal {signal}"),
             Self::OutOfMemory => f.write_str("killed by the kernel: out of memory"),
@@ -52,14 +53,14 @@ impl std::fmt::Display for Exit {
     }
 }
 
-/// What the disk of a member must have room for before it is stopped.
+/// The disk space that a member must have before it is stopped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Room {
-    /// It is stopped whatever there is: it is to be put back.
+    /// No check, because the member is being rolled back.
     Whatever,
-    /// For the next start.
+    /// Enough for the next start.
     ForStart,
-    /// For a copy of its data as well.
+    /// Enough for a copy of its data as well.
     ForCopy,
 }
 
@@ -73,23 +74,23 @@ impl Room {
     }
 }
 
-/// What a stop came to.
+/// The outcome of a stop.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum StopOutcome {
-    /// It ran, and nobody has its data open any more.
+    /// It was running, and no process has its data open any more.
     Stopped { exit: Option<Exit>, took: Duration },
-    /// It did not run.
+    /// It was not running.
     AlreadyStopped { last_exit: Option<Exit> },
-    /// It still runs after the bound, or is still stopping. It was not killed.
+    /// It is still running or stopping after the timeout. It was not killed.
     StillAlive {
         pid: u32,
         waited: Duration,
-        /// Somebody has suspended it (SIGSTOP): it hears nothing.
+        /// Whether the process is suspended (SIGSTOP), and so does not handle signals.
         suspended: bool,
     },
 }
 
-/// What a start came to.
+/// The outcome of a start.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum StartOutcome {
     Running(Started),
@@ -99,14 +100,14 @@ pub enum StartOutcome {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Started {
     pub pid: u32,
-    /// Clock ticks since boot: with the pid, tells one process from the next.
+    /// The start time in clock ticks since boot. Together with the pid, it identifies the process.
     pub started: u64,
-    /// False for a unit of Type=notify that has not said yet that it serves.
+    /// False for a Type=notify unit that has not reported readiness yet.
     pub ready: bool,
-    /// Resolved path of what it runs, and whether the file at that path is no longer that.
+    /// The resolved path of the running binary, and whether the file at that path has since been replaced.
     pub exe: String,
     pub exe_replaced: bool,
-    /// True when it ran before (process runtime; systemd does not tell).
+    /// True if it was already running. Only the process runtime reports this.
     pub already: bool,
     pub unit: Option<UnitState>,
 }
@@ -114,29 +115,29 @@ pub struct Started {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Death {
     pub exit: Option<Exit>,
-    /// What systemctl said, if anything.
+    /// The output of systemctl, if any.
     pub said: Vec<String>,
-    /// The last lines of its log since the start, safe to be shown.
+    /// The last log lines since the start, sanitized for display.
     pub log: Vec<String>,
     pub unit: Option<UnitState>,
 }
 
-/// A unit, as systemd has it after an operation.
+/// The state of a systemd unit after an operation.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct UnitState {
     pub active: String,
     pub sub: String,
     /// `success`, `exit-code`, `signal`, `oom-kill`, `start-limit-hit`, `timeout`, …
     pub result: String,
-    /// How often `Restart=` started it again since its last start by hand.
+    /// How often `Restart=` has restarted it since its last explicit start.
     pub restarts: u32,
-    /// Its file was changed, and systemd still has the old one.
+    /// Whether the unit file has changed since systemd loaded it.
     pub need_daemon_reload: bool,
-    /// `enabled`, `disabled`, …: whether it comes back after a reboot.
+    /// `enabled`, `disabled`, …, which determines whether it starts after a reboot.
     pub file_state: String,
 }
 
-/// Whether the digest of the running program is computed: it costs about 0.1 s.
+/// Whether to compute the digest of the running binary, which takes about 0.1 s.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Digest {
     Compute,
@@ -159,18 +160,18 @@ pub enum MemberNow {
 pub struct ProcessNow {
     pub pid: u32,
     pub started: u64,
-    /// Resolved path of what it runs.
+    /// The resolved path of the running binary.
     pub exe: String,
-    /// The file at that path is no longer what it runs.
+    /// Whether the file at that path has since been replaced.
     pub exe_replaced: bool,
-    /// Digest of what it really runs; `None` when not asked for, or not readable.
+    /// The digest of the running binary, or `None` if it was not requested or is unreadable.
     pub exe_sha256: Option<Sha256>,
     pub uptime: Duration,
     pub unit: Option<UnitState>,
 }
 
-/// Stops a member with SIGTERM and waits until it is gone, at most `most`. Never SIGKILL from here; systemd itself has
-/// its TimeoutStopSec. Refuses, with the member running, where the disk has no room for what comes next.
+/// Stops a member with SIGTERM and waits up to `most` for it to exit. It never sends SIGKILL, although systemd applies
+/// its own TimeoutStopSec. Refuses, leaving the member running, if the disk lacks space for the next steps.
 pub async fn stop(host: &Host, site: &Site, most: Duration, room: Room) -> Result<StopOutcome, RuntimeError> {
     member_runtime(host, site).stop(most, room).await
 }
@@ -190,8 +191,8 @@ pub(super) fn stopped(answer: &Answer) -> Result<StopOutcome, RuntimeError> {
     Ok(StopOutcome::Stopped { exit, took: answer.span("took")? })
 }
 
-/// Starts a member and watches it for at most `watch`. A unit of Type=notify is watched until it says that it serves; the
-/// others return as soon as they run (or after all of `watch` for a plain process, so keep that short or zero).
+/// Starts a member and watches it for at most `watch`. A Type=notify unit is watched until it reports readiness, and
+/// other units return as soon as they run. A plain process is watched for all of `watch`, so keep that short or zero.
 pub async fn start(host: &Host, site: &Site, watch: Duration) -> Result<StartOutcome, RuntimeError> {
     member_runtime(host, site).start(watch).await
 }
@@ -213,7 +214,7 @@ pub(super) fn started(answer: &Answer) -> Result<StartOutcome, RuntimeError> {
     }))
 }
 
-/// What runs right now.
+/// Returns the member's current process state.
 pub async fn is_running(host: &Host, site: &Site, digest: Digest) -> Result<MemberNow, RuntimeError> {
     member_runtime(host, site).is_running(digest).await
 }

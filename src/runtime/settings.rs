@@ -1,5 +1,6 @@
-//! Files that set a member's options: made ready beside the old ones while it runs, put in place by one rename each while it
-//! is down, and back. Only lines go to the host, never a whole file.
+//! Edits the files that set a member's options. New files are staged next to the old ones while the member runs,
+//! installed with one rename each while it is down, and can be rolled back. Only changed lines are sent to the host,
+//! never a whole file.
 
 use std::time::Duration;
 
@@ -11,10 +12,10 @@ use super::error::RuntimeError;
 use super::scripts;
 use super::site::check_path;
 
-/// To read and write a small file on a slow disk, and for systemd to read its units again.
+/// The timeout for reading and writing a small file on a slow disk, and for systemd to reload its units.
 const DEADLINE: Duration = Duration::from_secs(90);
 
-/// Where the old file is kept for the way back, and the note beside it.
+/// Where the old file is saved for rollback, and the contents of its marker file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct KeepSettings {
     pub path: String,
@@ -23,24 +24,25 @@ pub struct KeepSettings {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SettingsState {
-    /// It lies beside the old one.
+    /// The new file is staged next to the old one.
     Ready,
     Changed,
-    /// The file is what it should become.
+    /// The file already has the new contents.
     Already,
 }
 
-/// Lays the new file beside the old one, and keeps the old one.
+/// Stages the new file next to the old one, and saves the old one.
 pub async fn ready_settings(host: &Host, edit: &FileEdit, keep: &KeepSettings) -> Result<SettingsState, RuntimeError> {
     lay(host, edit, "ready", Some(keep), None).await
 }
 
-/// Puts the new file in place. Made anew where it does not lie ready; systemd is told where it is a unit.
+/// Installs the new file, creating it first if it is not staged. Reloads systemd if the file is a unit.
 pub async fn place_settings(host: &Host, edit: &FileEdit, keep: &KeepSettings) -> Result<SettingsState, RuntimeError> {
     lay(host, edit, "place", Some(keep), None).await
 }
 
-/// The way back, by the edit that leads there. `kept`: a copy of what it leads to, for a disk that is full.
+/// Rolls back a file by applying the reverse edit. `kept` is a copy of the old contents, which is used if the disk is
+/// full.
 pub async fn put_settings_back(host: &Host, back: &FileEdit, kept: &str) -> Result<SettingsState, RuntimeError> {
     lay(host, back, "place", None, Some(kept)).await
 }
@@ -52,9 +54,9 @@ async fn lay(
     keep: Option<&KeepSettings>,
     reserve: Option<&str>,
 ) -> Result<SettingsState, RuntimeError> {
-    let path = check_path("file of settings", &edit.path)?;
-    let kept = keep.map(|keep| check_path("kept file", &keep.path)).transpose()?.unwrap_or_default();
-    let reserve = reserve.map(|path| check_path("kept file", path)).transpose()?.unwrap_or_default();
+    let path = check_path("settings file", &edit.path)?;
+    let kept = keep.map(|keep| check_path("saved file", &keep.path)).transpose()?.unwrap_or_default();
+    let reserve = reserve.map(|path| check_path("saved file", path)).transpose()?.unwrap_or_default();
     let reload = match edit.kind {
         SettingsKind::Unit => "yes",
         SettingsKind::DropIn => "ours",

@@ -1,4 +1,4 @@
-//! Where a member lives on its host, and where quorate keeps releases there.
+//! A member's location on its host, and where quorate stores releases there.
 
 use crate::spec::model::Runtime;
 use crate::units::Version;
@@ -6,41 +6,42 @@ use crate::units::Version;
 use super::error::RuntimeError;
 use super::layout;
 
-/// Longest path that is accepted: PATH_MAX without the suffixes that are added here.
+/// The maximum path length: PATH_MAX minus the suffixes that this module adds.
 const LONGEST_PATH: usize = 3800;
 
-/// One member on its host: what every operation needs to know of it. All paths are absolute.
+/// What every operation needs to know about a member on its host. All paths are absolute.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Site {
     pub service: Service,
-    /// The file that is started.
+    /// The binary that is started.
     pub binary: String,
     pub data_dir: String,
-    /// A WAL directory of its own, outside the data directory.
+    /// A dedicated WAL directory outside the data directory.
     pub wal_dir: Option<String>,
 }
 
-/// Who runs it.
+/// What runs the member.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Service {
-    /// The unit, with its `.service`.
+    /// The unit name, including `.service`.
     Systemd { unit: String },
-    /// The member's folder.
+    /// The member's directory.
     Process { dir: String },
 }
 
-/// Where quorate keeps releases on a host.
+/// Returns the directory in which quorate stores releases on a host.
 pub fn store_dir(runtime: &Runtime) -> Result<String, RuntimeError> {
     layout(runtime).store_dir()
 }
 
-/// Where one program of a release is staged: `STORE/VERSION/etcd`.
+/// Returns the path at which a release's program is staged: `STORE/VERSION/etcd`.
 #[must_use]
 pub fn staged_path(store: &str, version: &Version, program: &str) -> String {
     format!("{store}/{version}/{program}")
 }
 
-/// A path that may be handed to a script: absolute, normal, of one line. Without a slash at its end.
+/// Checks that a path is safe to pass to a script (absolute, normalized and on one line), and returns it without a
+/// trailing slash.
 pub(super) fn check_path(what: &'static str, path: &str) -> Result<String, RuntimeError> {
     let wrong = |rule| Err(RuntimeError::Value { what, value: path.chars().take(200).collect(), rule });
     let path_trimmed = path.trim_end_matches('/');
@@ -51,9 +52,9 @@ pub(super) fn check_path(what: &'static str, path: &str) -> Result<String, Runti
     } else if path.len() > LONGEST_PATH {
         wrong("is too long for a path")
     } else if path.chars().any(char::is_control) {
-        wrong("holds a control character")
+        wrong("contains a control character")
     } else if path.split('/').any(|part| part == "..") {
-        wrong("holds \"..\"")
+        wrong("contains \"..\"")
     } else {
         Ok(path_trimmed.to_owned())
     }
@@ -72,7 +73,7 @@ pub(super) fn check_unit(unit: &str) -> Result<&str, RuntimeError> {
     Err(RuntimeError::Value {
         what: "unit",
         value,
-        rule: "is not the name of a service: letters, digits, -_.@: and then .service",
+        rule: "is not a valid service name: use letters, digits and -_.@:, followed by .service",
     })
 }
 

@@ -1,4 +1,5 @@
-//! Releases on a host: put there beside the running ones, checked, and tried on a member's own arguments.
+//! Stages releases on a host next to the running ones, verifies them, and runs the preflight check on a member's
+//! arguments.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -11,31 +12,33 @@ use super::error::RuntimeError;
 use super::scripts;
 use super::site::{check_path, staged_path};
 
-/// To read three binaries on a slow disk.
+/// The timeout for reading three binaries on a slow disk.
 pub const PREFLIGHT_DEADLINE: Duration = Duration::from_secs(300);
 
-/// So often a file is sent whose connection is lost each time.
+/// How often sending a file is attempted if the connection is lost each time.
 const MOST_SENDS: u32 = 4;
 
 /// One program of a release, on the controller.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Program {
-    /// `etcd`, `etcdctl`, `etcdutl`.
+    /// `etcd`, `etcdctl` or `etcdutl`.
     pub name: String,
     pub local: PathBuf,
     pub digest: Sha256,
 }
 
-/// Where a program of a release is on a host, and what it took.
+/// The path of a staged program on a host, and whether it had to be sent.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Staged {
     pub path: String,
     pub sent: Sent,
-    /// What the file was (device, inode, size, times) when its digest was checked; empty where the host cannot say.
+    /// The file's fingerprint (device, inode, size, times) when its digest was verified. Empty if the host cannot
+    /// provide one.
     pub print: String,
 }
 
-/// Puts the programs of a release to `STORE/VERSION/NAME`. What is there with the right digest is not sent again.
+/// Copies the programs of a release to `STORE/VERSION/NAME`. A file that already has the right digest is not sent
+/// again.
 pub async fn stage(
     host: &Host,
     store: &str,
@@ -52,7 +55,7 @@ pub async fn stage(
     let answer = ask(host, scripts::FOLDER, &args, PREFLIGHT_DEADLINE).await?;
     let there = answer.all("there");
     if there.len() != programs.len() {
-        return Err(answer.broken("it has another number of programs", ""));
+        return Err(answer.broken("it lists the wrong number of programs", ""));
     }
     let mut staged = Vec::with_capacity(programs.len());
     for (program, there) in programs.iter().zip(there) {
@@ -79,7 +82,7 @@ async fn send(
     let mut tries = 1;
     loop {
         match host.send_file_anew(&program.local, path, 0o755, program.digest, &report).await {
-            // Nothing of a file that was cut short is kept.
+            // A partial transfer is discarded.
             Err(HostError::Interrupted { .. }) if tries < MOST_SENDS => tries += 1,
             stored => return Ok(stored?),
         }
@@ -94,26 +97,26 @@ fn check_program(name: &str) -> Result<&str, RuntimeError> {
     Err(RuntimeError::Value { what: "program", value, rule: "is not a plain name" })
 }
 
-/// The digests of files on a host, in order; `None` for one that is not there or cannot be read.
+/// Returns the digests of files on a host, in order, with `None` for a file that is missing or unreadable.
 pub async fn check_staged(host: &Host, paths: &[&str]) -> Result<Vec<Option<Sha256>>, RuntimeError> {
     let answer = ask(host, scripts::DIGESTS, paths, PREFLIGHT_DEADLINE).await?;
     let digests: Vec<Option<Sha256>> = answer.all("file").into_iter().map(|text| text.parse().ok()).collect();
     if digests.len() != paths.len() {
-        return Err(answer.broken("it has another number of files", ""));
+        return Err(answer.broken("it lists the wrong number of files", ""));
     }
     Ok(digests)
 }
 
-/// What is tried before a member is stopped.
+/// The check of a new binary that runs before a member is stopped.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Preflight {
-    /// The new binary, as staged.
+    /// The path of the staged binary.
     pub binary: String,
-    /// What it has to be, where that was not looked at just before: else it is not run.
+    /// The digest to verify before running the binary, unless it was just verified.
     pub sha256: Option<Sha256>,
-    /// The account the member runs as: tried as that where it can be.
+    /// The account that the member runs as. The check runs as that account if possible.
     pub user: Option<String>,
-    /// The member's own arguments, exactly.
+    /// The member's exact arguments.
     pub args: Vec<String>,
     /// `ETCD_UNSUPPORTED_ARCH`, if the binary needs it on this host.
     pub unsupported_arch: Option<String>,
@@ -122,24 +125,28 @@ pub struct Preflight {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum PreflightOutcome {
-    /// All arguments are known to the new binary, and it is the wanted one.
+    /// The binary has the expected version and accepts all arguments.
     Accepted { ran_as: String },
-    /// The flag parser refuses: its complaint.
+    /// The flag parser rejects the arguments with this error.
     Rejected { code: i32, complaint: String },
-    /// Another version than the one that is wanted.
+    /// The binary has an unexpected version.
     WrongVersion { printed: String },
-    /// It does not run at all: noexec, another architecture, a missing library.
+    /// The binary does not run at all, for example because of noexec, another architecture or a missing library.
     NotRunnable { code: i32, said: String },
 }
 
-/// Runs the new binary's own flag parser over the member's arguments. Nothing is started, no file is touched. Only
-/// arguments are checked: etcd looks at its environment and its config file later.
+/// Runs the new binary's flag parser on the member's arguments, without starting etcd or changing any file. Only
+/// arguments are checked, because etcd reads its environment and config file later.
 pub async fn preflight(host: &Host, try_out: &Preflight) -> Result<PreflightOutcome, RuntimeError> {
     let binary = check_path("binary", &try_out.binary)?;
     for arg in &try_out.args {
-        // `--version=false` would let it start.
+        // `--version=false` would make etcd start.
         if arg.trim_start_matches('-').split('=').next() == Some("version") && arg.starts_with('-') {
-            return Err(RuntimeError::Value { what: "argument", value: clean(arg), rule: "cannot be tried" });
+            return Err(RuntimeError::Value {
+                what: "argument",
+                value: clean(arg),
+                rule: "cannot be used in a preflight check",
+            });
         }
     }
     let user = try_out.user.as_deref().unwrap_or_default();
@@ -164,19 +171,20 @@ fn judge(code: i32, said: &[String], wanted: &Version, ran_as: String) -> Prefli
             Some(version) => PreflightOutcome::WrongVersion { printed: version.to_owned() },
             None => PreflightOutcome::WrongVersion { printed: clean(&said.join("; ")) },
         },
-        // timeout, env and the shell: 124 too long, 125 to 127 not started; above that, killed by a signal.
+        // Exit codes of timeout, env and the shell: 124 means timed out, 125 to 127 mean not started, and higher ones
+        // mean killed by a signal.
         124..=127 => PreflightOutcome::NotRunnable { code, said: clean(&said.join("; ")) },
         code if code > 128 => PreflightOutcome::NotRunnable { code, said: clean(&said.join("; ")) },
         code => PreflightOutcome::Rejected { code, complaint: complaint(said) },
     }
 }
 
-/// `etcd Version: 3.2.32`; etcd 2.x writes it the same way.
+/// Extracts the version from `etcd Version: 3.2.32`. etcd 2.x uses the same format.
 fn printed_version(said: &[String]) -> Option<&str> {
     said.iter().find_map(|line| line.trim().strip_prefix("etcd Version: ")).map(str::trim)
 }
 
-/// The lines that name the complaint; the usage text that follows is left out.
+/// Returns the line with the parser's error, without the usage text that follows it.
 fn complaint(said: &[String]) -> String {
     let named = said.iter().find(|line| {
         ["flag provided but not defined", "invalid value", "is not a valid flag", "flag needs an argument", "error"]
@@ -184,7 +192,7 @@ fn complaint(said: &[String]) -> String {
             .any(|words| line.contains(words))
     });
     let text = named.or_else(|| said.iter().find(|line| !line.trim().is_empty()));
-    text.map_or_else(|| "it said nothing".to_owned(), |line| clean(line.trim()))
+    text.map_or_else(|| "it printed no error".to_owned(), |line| clean(line.trim()))
 }
 
 #[cfg(test)]

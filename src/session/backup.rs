@@ -1,4 +1,4 @@
-//! A backup at a person's wish: a plan of its own, performed and journaled like any other.
+//! On-demand backups. Each has its own plan, which is executed and journaled like any other.
 
 use std::sync::Mutex;
 
@@ -15,26 +15,26 @@ use crate::session::{Events, Session, SessionError};
 use crate::spec::model::Toggle;
 use crate::units::{Bytes, ClusterName, MemberName, Revision, Version};
 
-/// One backup as its manifest tells.
+/// A summary of a backup's manifest.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct BackupSummary {
     pub id: String,
     pub cluster: ClusterName,
-    /// RFC 3339.
+    /// When the backup was taken, in RFC 3339.
     pub taken_at: String,
     pub member: MemberName,
     pub version: Version,
-    /// Of the v3 snapshot, where there is one.
+    /// The revision of the v3 snapshot, if there is one.
     pub revision: Option<Revision>,
     pub size: Bytes,
-    /// What was checked, and how it came out.
+    /// The verification checks and their results.
     pub checks: Vec<String>,
     pub dir: String,
 }
 
 impl Session {
-    /// Looks at the cluster and takes one backup, verified as the spec says.
+    /// Observes the cluster, takes a backup, and verifies it as the spec requires.
     pub async fn backup(&self, stop: StopSignal, events: Events<'_>) -> Result<BackupSummary, SessionError> {
         let mut live = self.look(Toggle::Off).await?;
         live.count_hidden_v2_keys().await;
@@ -72,7 +72,7 @@ impl Session {
     }
 }
 
-/// What a line of the journal says of a backup that was taken.
+/// Extracts the summary from the journal line of a completed backup.
 fn summary(plan: &Plan, event: &Event) -> Option<BackupSummary> {
     let Event::Journal(line) = event else { return None };
     let Entry::Outcome { result: EffectResult::Done { detail }, .. } = &line.entry else { return None };

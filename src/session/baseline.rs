@@ -8,7 +8,7 @@ use crate::session::records::changing_runs;
 use crate::units::MemberName;
 
 impl Session {
-    /// What members are started with, as somebody approves of it now. Names those that were started otherwise before.
+    /// Records the members' current startup options as the baseline. Returns the members whose options changed.
     pub fn approve_of(&self, live: &Live) -> Vec<MemberName> {
         self.approve(&live.observation.inventory)
     }
@@ -22,7 +22,7 @@ impl Session {
         changed
     }
 
-    /// Nobody has said anything of members that were never looked at: then they are as they should be.
+    /// A member that is observed for the first time has no baseline, so its current options become one.
     pub(super) fn remember_new_members(&self, inventory: &Inventory) {
         let before = self.as_left().unwrap_or_default();
         self.keep_as_left(&before, &before.with_new_members(inventory, &self.modules.knowledge));

@@ -1,22 +1,20 @@
-//! Which cluster is meant.
+//! Selects a cluster from the spec.
 
 use crate::units::ClusterName;
 
-/// Below this, two names are not alike enough to ask "did you mean".
+/// The minimum similarity for a "did you mean" suggestion.
 const ALIKE: f64 = 0.7;
 
-/// The one that was named; or the only one there is. Else says which there are.
+/// Returns the named cluster, or the only one. Otherwise, the error lists the declared clusters.
 pub fn choose_cluster<'a>(declared: &'a [ClusterName], wanted: Option<&str>) -> Result<&'a ClusterName, String> {
     let all = || declared.iter().map(ClusterName::as_str).collect::<Vec<_>>().join(", ");
     let Some(wanted) = wanted else {
         return match declared {
             [] => Err("the spec declares no cluster".to_owned()),
             [only] => Ok(only),
-            several => Err(format!(
-                "the spec declares {} clusters and none was named: say which with -cluster=NAME ({})",
-                several.len(),
-                all()
-            )),
+            several => {
+                Err(format!("the spec declares {} clusters: select one with -cluster=NAME ({})", several.len(), all()))
+            }
         };
     };
     if let Some(found) = declared.iter().find(|name| name.as_str() == wanted) {
@@ -28,7 +26,7 @@ pub fn choose_cluster<'a>(declared: &'a [ClusterName], wanted: Option<&str>) -> 
         .max_by(|a, b| a.0.total_cmp(&b.0))
         .filter(|(likeness, _)| *likeness >= ALIKE);
     let hint = closest.map(|(_, name)| format!("; did you mean \"{name}\"?")).unwrap_or_default();
-    Err(format!("-cluster=\"{wanted}\": the spec declares no such cluster, only: {}{hint}", all()))
+    Err(format!("-cluster=\"{wanted}\": no such cluster; the spec declares: {}{hint}", all()))
 }
 
 #[cfg(test)]

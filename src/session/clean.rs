@@ -1,4 +1,4 @@
-//! Cleaning: what quorate left on hosts and on the controller, which of it may go, and its removal.
+//! Finds quorate's leftover files on the hosts and the controller, and removes those that are no longer needed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -18,14 +18,14 @@ use crate::session::{Session, SessionError};
 use crate::spec::model::Toggle;
 use crate::units::{Bytes, Hinted, MemberName, Version};
 
-/// Where something was left.
+/// The location of a leftover.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Place {
     Controller,
     Host { member: MemberName, host: String },
 }
 
-/// One thing that was left, and why it stays, if it does.
+/// A leftover, with the reason to keep it, if any.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Found {
     pub place: Place,
@@ -35,26 +35,26 @@ pub struct Found {
     pub kept: Option<String>,
 }
 
-/// What was found everywhere.
+/// The leftovers on all hosts and the controller.
 pub struct Cleaning {
     pub found: Vec<Found>,
-    /// Hosts that were not looked at, and why.
+    /// The hosts that could not be checked, and why.
     pub unseen: Vec<String>,
     live: Live,
     sites: BTreeMap<MemberName, (Host, Site)>,
 }
 
-/// What came of it.
+/// The result of cleaning.
 #[derive(Debug, Default)]
 pub struct Cleaned {
     pub gone: Vec<(Place, String)>,
     pub size: Bytes,
-    /// What could not be removed, each in a sentence.
+    /// One message for each item that could not be removed.
     pub left: Vec<String>,
 }
 
 impl Session {
-    /// Looks at the hosts and the state, and decides what may go. Only with the lock.
+    /// Checks the hosts and the state, and decides what can be removed. Requires the lock.
     pub async fn find_leftovers(&self, extent: Extent) -> Result<Cleaning, SessionError> {
         let live = self.look(Toggle::Off).await?;
         let mut unseen = live.locks.missing.clone();
@@ -96,10 +96,10 @@ impl Session {
         extent: Extent,
     ) -> Result<Vec<Found>, SessionError> {
         let mut needed = needed_runs_of(&self.state, &self.cluster.name)?;
-        // A cluster that bore another name in the spec has a history of its own here.
+        // A cluster that had a different name in the spec has a separate history here.
         let is_own = |id: &String| self.state.run_head(id).is_none_or(|head| head.cluster == self.cluster.name);
         let own: BTreeSet<String> = self.state.run_ids()?.into_iter().filter(is_own).collect();
-        // The binary that a rollback point of another state's run goes back with.
+        // Keep the binaries needed by rollback points that another state's runs created.
         let of_others = listed.iter().filter_map(|(_, _, left)| match &left.kind {
             LeftoverKind::RollbackPoint { run, version } if !own.contains(run) => Some(version.clone()),
             _ => None,
@@ -125,7 +125,7 @@ impl Session {
                 shared_store.insert(member.name.clone());
             }
         }
-        // Of one that is not seen nobody knows what it runs.
+        // The version of an unobserved member is unknown.
         let is_seen = |member: &MemberName| {
             let runs = inventory.member(member).is_some_and(|view| view.etcd.known().is_some());
             runs || facts_of(inventory, member).is_some_and(|facts| facts.binary.version.is_some())
@@ -156,7 +156,8 @@ impl Session {
         Ok(listed.into_iter().map(judge).collect())
     }
 
-    /// What trial restores and broken-off backups left here. Whoever holds the lock is alone with it.
+    /// Lists what test restores and interrupted backups left on the controller. The lock ensures that none of it is in
+    /// use.
     fn on_controller(&self) -> Result<Vec<Found>, SessionError> {
         let scratch = self.state.scratch_dir()?;
         let entries = fs::read_dir(&scratch).into_iter().flatten().flatten().map(|entry| (entry.path(), "scratch"));
@@ -171,7 +172,7 @@ impl Session {
         Ok(found.collect())
     }
 
-    /// Removes what may go.
+    /// Removes the leftovers that are not needed.
     pub async fn clean(&self, cleaning: &Cleaning) -> Result<Cleaned, SessionError> {
         let locks = &cleaning.live.locks;
         locks.held.check().await.map_err(|lost| SessionError::HostsNotLocked { missing: vec![lost] })?;
@@ -211,7 +212,7 @@ impl Cleaning {
     }
 
     pub async fn close(self) {
-        // The locks go before the connections.
+        // Release the locks before closing the connections.
         drop(self.sites);
         self.live.close().await;
     }
@@ -245,7 +246,7 @@ fn remove_here(path: &Path, kind: &str) -> Result<(), String> {
     backup::remove_orphan(path).map_err(|error| error.with_inline_hints())
 }
 
-/// All files below; what cannot be read counts nothing.
+/// Returns the total size of the files under a path. Unreadable entries count as zero.
 fn size_of(path: &Path) -> Bytes {
     let mut total = 0u64;
     let mut open: Vec<PathBuf> = vec![path.to_owned()];

@@ -1,4 +1,4 @@
-//! Connects to the hosts, all at once. Members that share a host share its connection.
+//! Connects to all hosts in parallel. Members on the same host share a connection.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -9,11 +9,11 @@ use crate::host::Host;
 use crate::spec::model::{Cluster, Connection};
 use crate::units::{Hinted, MemberName};
 
-/// A connection for each member, or why there is none: that is a fact, not an error.
+/// Each member's connection, or the reason that it failed. An unreachable host is a fact, not an error.
 pub type Hosts = BTreeMap<MemberName, Result<Host, String>>;
 
-/// Opens each different connection, and does `then` with each as soon as it is open, not when all are. What that came to
-/// is given back for those that could be opened; its first error is the end of all.
+/// Opens each distinct connection, and calls `then` on it as soon as it is open. Returns the results for the
+/// connections that opened. The first error from `then` cancels the rest.
 pub async fn connect_each<T, E>(
     cluster: &Cluster,
     socket_dir: &Path,
@@ -36,7 +36,7 @@ pub async fn connect_each<T, E>(
             .position(|other| *other == connection)
             .and_then(|at| opened.get(at))
             .cloned()
-            .unwrap_or_else(|| Err("no connection was tried".to_owned()))
+            .unwrap_or_else(|| Err("no connection was attempted".to_owned()))
     };
     let hosts = cluster.members.iter().map(|member| (member.name.clone(), host_of(&member.connection))).collect();
     Ok((hosts, done.into_iter().flatten().collect()))

@@ -1,4 +1,4 @@
-//! One look that changes nothing: what is there, and what of it is not as it is declared.
+//! Read-only observations for `status` and `drift`.
 
 use std::time::Duration;
 
@@ -19,20 +19,20 @@ use crate::spec::model::{Connection, Toggle};
 use crate::state::{Holder, StoredRun};
 use crate::units::{Hinted, Span};
 
-/// An election, and the last moments of a member that ends, are over by then.
+/// Long enough for an election, or a member's shutdown, to finish.
 const PASSING: Duration = Duration::from_secs(2);
 
-/// How long `status` waits for an answer of etcd.
+/// How long `status` waits for etcd to respond.
 const HURRIED: Span = Span::from_secs(2);
 
 impl Session {
-    /// For whoever wants to see it now: one that does not answer is not waited for as long as before a plan.
+    /// Shortens the timeout for unresponsive members, for commands that should return quickly.
     #[must_use]
     pub fn in_a_hurry(self) -> Self {
         Self { patience: HURRIED, ..self }
     }
 
-    /// For how long a look waits at most, in words.
+    /// Describes the timeouts of an observation, for a progress message.
     #[must_use]
     pub fn patience(&self) -> String {
         let connect = self.cluster.members.iter().filter_map(|member| match &member.connection {
@@ -41,23 +41,23 @@ impl Session {
         });
         match connect.max() {
             Some(connect) => {
-                format!("{connect} at most for a host that does not answer, {} for a member", self.patience)
+                format!("up to {connect} for an unresponsive host, {} for a member", self.patience)
             }
-            None => format!("{} at most for one that does not answer", self.patience),
+            None => format!("up to {} for an unresponsive member", self.patience),
         }
     }
 
-    /// Each member as it is.
+    /// Returns the status of each member.
     pub async fn status(&self) -> Result<Status, SessionError> {
         let inventory = self.look_once(Toggle::Off).await?;
         let mut status = status::of(&self.cluster, &inventory, &self.modules.knowledge, OffsetDateTime::now_utc());
-        // Who may not read the state may look at the cluster all the same.
+        // A user who cannot read the state can still check the cluster.
         status.under_way = run_under_way(&self.state).unwrap_or_default().or_else(|| run_on_hosts(&inventory));
         if status.is_blind() { Err(self.blind(&inventory)) } else { Ok(status) }
     }
 
-    /// What is not as it is declared, or not well. Nothing is fetched for it: what is held against a release is held
-    /// against the one in the cache. What may pass by itself is only told where it is there still a moment later.
+    /// Checks for drift and health problems. Nothing is downloaded: binaries are compared only with cached releases. A
+    /// finding that may be transient is reported only if it persists in a second check.
     pub async fn drift(&self) -> Result<Drift, SessionError> {
         let drift = self.drift_now().await?;
         if !drift.findings.iter().any(|finding| finding.check.may_pass()) {
@@ -91,7 +91,7 @@ impl Session {
     }
 
     fn blind(&self, inventory: &Inventory) -> SessionError {
-        // What to do about each is said once, for all.
+        // Strip each member's hints, because the error gives one hint for all of them.
         let why = inventory.members.iter().filter_map(|view| Some(format!("{}: {}", view.name, view.host.why()?)));
         SessionError::NothingSeen { cluster: self.cluster.name.clone(), why: why.collect() }
     }
@@ -117,7 +117,7 @@ impl Session {
         Memory { last_run, newest_backup, as_left: self.as_left() }
     }
 
-    /// A run that cannot be read could be of this cluster, and could have changed it.
+    /// An unreadable run counts, because it could belong to this cluster and could have changed it.
     fn last_changing_run(&self) -> Result<Option<LastRun>, SessionError> {
         let under_way = run_under_way(&self.state)?;
         let newest = changing_runs(&self.state, &self.cluster.name)?.next();
@@ -131,7 +131,7 @@ impl Session {
     }
 }
 
-/// The run that holds the lock of a host: of whoever has another state than this one.
+/// Returns the run that holds a host lock, such as one that uses a different state directory.
 fn run_on_hosts(inventory: &Inventory) -> Option<String> {
     let hosts = inventory.members.iter().filter_map(|view| view.host.known());
     hosts.filter_map(|host| Holder::read(host.held_by.as_ref()?)?.run).next()

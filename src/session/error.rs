@@ -1,4 +1,4 @@
-//! What a command can come to other than what it was asked for.
+//! The errors that a session can return.
 
 use super::rules::CommandRule;
 use crate::backup::BackupError;
@@ -17,58 +17,58 @@ use crate::units::{Advised, ClusterName, Hinted, MemberName};
 pub enum SessionError {
     #[error("the spec is not valid")]
     Spec(Diagnostics),
-    #[error("the plan is refused")]
+    #[error("the plan was refused")]
     Refused(Vec<Refusal>),
-    /// A saved plan is no longer for the cluster that is there.
-    #[error("the plan was made for another state of the cluster: {}", .0.join("; "))]
+    /// A saved plan no longer matches the live cluster.
+    #[error("the cluster has changed since the plan was made: {}", .0.join("; "))]
     Stale(Vec<String>),
-    /// No cluster, or which one is not clear.
+    /// The spec has no matching cluster, or the choice is ambiguous.
     #[error("{0}")]
     Cluster(String),
     #[error(transparent)]
     State(#[from] StateError),
     #[error(transparent)]
     Knowledge(#[from] KnowledgeError),
-    /// A template of the user's own.
+    /// A custom template is invalid.
     #[error(transparent)]
     Template(RuntimeError),
     #[error(transparent)]
     Execute(#[from] ExecuteError),
-    /// Of a look that is to tell what is there.
-    #[error("no host of cluster {cluster} can be looked at: {}", .why.join("; "))]
+    /// No host could be observed.
+    #[error("cannot check any host of cluster {cluster}: {}", .why.join("; "))]
     NothingSeen { cluster: ClusterName, why: Vec<String> },
     #[error(transparent)]
     Import(#[from] ImportError),
-    #[error("the folder for temporary files cannot be written to: {reason}")]
+    #[error("cannot write to the temporary directory: {reason}")]
     Scratch { reason: std::io::Error },
     #[error("{member}: {why}")]
     NotConnected { member: MemberName, why: String },
-    #[error("{member} cannot be asked: {why}")]
+    #[error("cannot query {member}: {why}")]
     NoClient { member: MemberName, why: String },
-    #[error("the release that takes or tries the backup is not at hand: {}", .missing.join("; "))]
+    #[error("the release needed to take or test the backup is not available: {}", .missing.join("; "))]
     NoTools { missing: Vec<String> },
-    #[error("no backup was taken: {reason}")]
+    #[error("the backup failed: {reason}")]
     BackupFailed { reason: String, todo: Vec<String> },
-    #[error("stopped by {signal}; no backup was kept")]
+    #[error("interrupted by {signal}; no backup was kept")]
     BackupStopped { signal: String },
     #[error("the run ended without a backup")]
     BackupMissing,
     #[error(transparent)]
     Backup(#[from] BackupError),
-    /// A backup that was to be restored: its files, or the trial of it.
+    /// The backup to restore has invalid files, or failed its test restore.
     #[error(transparent)]
     NotRestorable(BackupError),
-    /// Somebody else is at work on a host.
-    #[error("{host}: somebody else is at work on this host ({path}): {holder}")]
+    /// Another run holds a host's lock.
+    #[error("{host} is locked by another run ({path}): {holder}")]
     HostLocked { host: String, path: String, holder: String },
-    /// Hosts that cannot be locked, or whose lock was lost.
-    #[error("not all hosts can be locked against a second run: {}", .missing.join("; "))]
+    /// Some hosts cannot be locked, or their lock was lost.
+    #[error("cannot lock all hosts: {}", .missing.join("; "))]
     HostsNotLocked { missing: Vec<String> },
-    #[error("this is a bug in quorate: a run was to begin without the lock of its state")]
+    #[error("this is a bug in quorate: a run tried to start without the state lock")]
     NotLocked,
 }
 
-/// What is said to a person: what was seen, and what to do about it; that is never empty.
+/// An error message for the user, with at least one hint.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Told {
     pub seen: String,
@@ -90,7 +90,7 @@ impl Hinted for SessionError {
 }
 
 impl SessionError {
-    /// The advice that the error came with; else what holds for errors of its kind.
+    /// Returns the message with the error's own hints, or otherwise with the default hint for its kind.
     #[must_use]
     pub fn told(&self) -> Told {
         let Advised { seen, advice: mut todo } = self.advised();
@@ -100,7 +100,8 @@ impl SessionError {
         Told { seen, todo }
     }
 
-    /// What `explain` says more about. None of what names its own: what is wrong with a spec, and refusals.
+    /// Returns the rule that `explain` describes. Spec errors and refusals carry their own rules, so they return
+    /// `None`.
     #[must_use]
     pub fn rule(&self) -> Option<CommandRule> {
         super::rules::of(self)
@@ -108,45 +109,45 @@ impl SessionError {
 
     fn advice(&self) -> &'static str {
         match self {
-            Self::Spec(_) => "correct the spec; `quorate validate` shows all that is wrong with it",
-            Self::Refused(_) => "do what each refusal says, then plan again",
-            Self::Stale(_) => "make a new plan: `quorate plan -out=FILE`",
-            Self::Cluster(_) => "name one of the spec's clusters: -cluster=NAME",
+            Self::Spec(_) => "fix the spec; run `quorate validate` to see all errors",
+            Self::Refused(_) => "resolve each refusal, then plan again",
+            Self::Stale(_) => "create a new plan: `quorate plan -out=FILE`",
+            Self::Cluster(_) => "select one of the spec's clusters with -cluster=NAME",
             Self::State(error) => of_state(error),
             Self::Knowledge(_) => {
-                "correct that file of the folder that `modules` names in the quorate block, or take it away: then the \
-                 built-in one counts"
+                "fix that file in the `modules` directory of the quorate block, or remove it to use the built-in one"
             }
             Self::Template(error) => of_runtime(error),
             Self::Execute(error) => of_execute(error),
-            Self::NothingSeen { .. } => "see that `ssh` reaches the hosts as the spec says, then run it again",
+            Self::NothingSeen { .. } => "check that `ssh` can reach the hosts with the spec's settings, then try again",
             Self::Import(_) => {
-                "mend what is named, or name the hosts, the unit (-unit) and the account (-user, -sudo) that are meant"
+                "fix the reported problem, or specify the hosts, the unit (-unit) and the account (-user, -sudo)"
             }
-            Self::Scratch { .. } => "make room there, or set TMPDIR",
-            Self::NotConnected { .. } => "see that `ssh` reaches the host as the spec says, then run it again",
+            Self::Scratch { .. } => "free some disk space there, or set TMPDIR",
+            Self::NotConnected { .. } => "check that `ssh` can reach the host with the spec's settings, then try again",
             Self::NoClient { .. } => {
-                "see that the member's configuration can be read on its host, or set `client_url` in its member block"
+                "check that the member's configuration is readable on its host, or set `client_url` in its member \
+                 block"
             }
             Self::NoTools { .. } => "check the `release` blocks, or put the release where one of them points",
-            Self::BackupFailed { .. } => "see what the check says, mend it, then run `quorate backup` again",
+            Self::BackupFailed { .. } => "fix the problem that the check reports, then run `quorate backup` again",
             Self::BackupStopped { .. } => "run `quorate backup` again",
             Self::Backup(error) => of_backup(error),
             Self::NotRestorable(error) => of_restore(error),
             Self::HostLocked { .. } => {
-                "wait until that has ended, or end it there (Ctrl-C brings it to a safe end); the lock goes with its \
-                 connection, also after kill -9"
+                "wait for that run to finish, or stop it safely with Ctrl-C; the lock is released when its \
+                 connection closes, even after kill -9"
             }
             Self::HostsNotLocked { .. } => {
-                "see that every host is reached and lets its lock be made, then run it again"
+                "check that every host is reachable and its lock can be created, then try again"
             }
-            Self::NotLocked => "please report it, with the command",
-            Self::BackupMissing => "see the run's journal below runs/ of the state directory; then run it again",
+            Self::NotLocked => "report the bug, with the command that you ran",
+            Self::BackupMissing => "check the run's journal under runs/ in the state directory, then try again",
         }
     }
 }
 
-/// Each says by itself what to do.
+/// Only a fallback, because state errors carry their own hints.
 fn of_state(_: &StateError) -> &'static str {
     LOOK_AGAIN
 }
@@ -157,76 +158,88 @@ fn of_execute(error: &ExecuteError) -> &'static str {
         ExecuteError::Etcd(error) => of_etcd(error),
         ExecuteError::State(error) => of_state(error),
         ExecuteError::Backup(error) => of_backup(error),
-        ExecuteError::NoCluster => "plan again while a member answers",
+        ExecuteError::NoCluster => "plan again when a member responds",
         ExecuteError::UnknownMember { .. } | ExecuteError::WrongStep { .. } => {
-            "make a new plan: this one is not of this spec"
+            "create a new plan; this one does not match the spec"
         }
         ExecuteError::MayNotStopAll | ExecuteError::Note { .. } => {
-            "report this: quorate plans such a step only for a rollback or a restore, and a note always serializes"
+            "report this bug: quorate plans this step only for a rollback or a restore, and a marker file always \
+             serializes"
         }
-        ExecuteError::NoBackup { .. } => "run `quorate restore BACKUP`: a restore is planned and done in one go",
-        ExecuteError::NoRelease { .. } => "check the `release` blocks, then make a new plan",
-        ExecuteError::NotSeen { .. } => "see that the host is reached, then plan again",
-        ExecuteError::OldBinaryGone { .. } => "put the binary that the member runs back at its path, then plan again",
-        ExecuteError::NoHeir { .. } => "bring the other members to health, then run `quorate apply` again",
+        ExecuteError::NoBackup { .. } => {
+            "run `quorate restore BACKUP`, which plans and executes a restore in one command"
+        }
+        ExecuteError::NoRelease { .. } => "check the `release` blocks, then create a new plan",
+        ExecuteError::NotSeen { .. } => "check that the host is reachable, then plan again",
+        ExecuteError::OldBinaryGone { .. } => "restore the member's running binary to its path, then plan again",
+        ExecuteError::NoHeir { .. } => "make the other members healthy, then run `quorate apply` again",
         ExecuteError::NoWayBack { .. } => {
-            "see in its log why the new binary did not serve; `quorate plan` shows what is left"
+            "check the member's log for why the new binary failed; run `quorate plan` to see the remaining work"
         }
         ExecuteError::WayBackNotKnown { .. } => {
-            "see that the other members are reached, then run `quorate apply` again"
+            "check that the other members are reachable, then run `quorate apply` again"
         }
-        ExecuteError::LeaderNotSeen { .. } => "see why the members agree on no leader, then run `quorate apply` again",
+        ExecuteError::LeaderNotSeen { .. } => {
+            "find out why the members do not agree on a leader, then run `quorate apply` again"
+        }
         ExecuteError::StillLeads { .. } => {
-            "move leadership by hand (etcdctl move-leader), then run `quorate apply` again"
+            "transfer leadership manually (etcdctl move-leader), then run `quorate apply` again"
         }
-        ExecuteError::NoReadding { .. } => "make a new plan: this one does not say how the member is added again",
-        ExecuteError::OthersUnwell { .. } => "bring the other members to health, then run `quorate apply` again",
+        ExecuteError::NoReadding { .. } => "create a new plan; this one has no step to re-add the member",
+        ExecuteError::OthersUnwell { .. } => "make the other members healthy, then run `quorate apply` again",
         ExecuteError::NotHeldBack { .. } => {
-            "see in its log why the new binary did not serve, and mend that; `quorate apply` then finishes the upgrade"
+            "check the member's log for why the new binary failed, and fix it; then run `quorate apply` to finish \
+             the upgrade"
         }
         ExecuteError::StillListed { .. } | ExecuteError::NotListed { .. } => {
-            "see that the other members agree on a leader; then `quorate apply` looks at the list, and goes on"
+            "check that the other members agree on a leader, then run `quorate apply` to recheck the member list and \
+             continue"
         }
         ExecuteError::NotJoined { .. } | ExecuteError::HasLeft { .. } => {
-            "see its log; `quorate apply` or `quorate rollback` looks at what is there, and goes on"
+            "check the member's log, then run `quorate apply` or `quorate rollback` to continue from the current state"
         }
-        ExecuteError::WouldNotStop { .. } => "see in its log what it waits for; then run `quorate apply` again",
+        ExecuteError::WouldNotStop { .. } => {
+            "check the member's log for what it is waiting on, then run `quorate apply` again"
+        }
     }
 }
 
-const LOOK_AGAIN: &str = "run `quorate plan`: it looks at what is there now, and shows what is left";
+const LOOK_AGAIN: &str = "run `quorate plan` to check the cluster and see the remaining work";
 
 fn of_runtime(error: &RuntimeError) -> &'static str {
     match error {
         RuntimeError::Host(error) => of_host(error),
         RuntimeError::Refused { refusal, .. } => refusal.fix(),
         RuntimeError::Answer { .. } => LOOK_AGAIN,
-        RuntimeError::Value { .. } => "correct it in the spec",
-        RuntimeError::Template { .. } => "correct the template, or remove it to use the built-in one",
+        RuntimeError::Value { .. } => "fix the value in the spec",
+        RuntimeError::Template { .. } => "fix the template, or remove it to use the built-in one",
     }
 }
 
 fn of_host(_: &HostError) -> &'static str {
-    "see that the host is up and reached by `ssh` as the spec says; then run it again: it looks at what is there"
+    "check that the host is up and `ssh` can reach it with the spec's settings, then try again to continue from the \
+     current state"
 }
 
 fn of_etcd(error: &EtcdError) -> &'static str {
     match error {
         EtcdError::Dial { .. } | EtcdError::Deadline { .. } | EtcdError::Stalled { .. } | EtcdError::Broken { .. } => {
-            "see whether the member runs and what its log says; then run it again"
+            "check that the member is running, and read its log; then try again"
         }
-        EtcdError::NoQuorum { .. } => "see with `quorate plan` which members are down, and bring them up",
+        EtcdError::NoQuorum { .. } => "run `quorate plan` to see which members are down, and start them",
         EtcdError::Tls { .. } | EtcdError::Denied { .. } => "check the `client` block of the spec",
-        EtcdError::Sink { .. } => "see that the disk of the controller has room, then run it again",
+        EtcdError::Sink { .. } => "check that the controller has free disk space, then try again",
         EtcdError::V2NotServed { .. } | EtcdError::Unsupported { .. } => {
-            "see which version the member runs, then plan again"
+            "check which version the member runs, then plan again"
         }
         EtcdError::TooLarge { .. }
         | EtcdError::Malformed { .. }
         | EtcdError::HttpStatus { .. }
         | EtcdError::Compacted { .. }
         | EtcdError::Refused { .. }
-        | EtcdError::Snapshot { .. } => "see that etcd is what answers there, and its log; then run it again",
+        | EtcdError::Snapshot { .. } => {
+            "check that etcd is the service on that address, and read its log; then try again"
+        }
     }
 }
 
@@ -234,31 +247,30 @@ fn of_backup(error: &BackupError) -> &'static str {
     match error {
         BackupError::Etcd(error) => of_etcd(error),
         BackupError::Host(error) => of_host(error),
-        BackupError::File { .. } => "see that the disk of the controller has room and the folder can be written to",
-        BackupError::Assembly { .. } => {
-            "nothing was stopped yet: see in its log what kept etcd from it, then run it again"
-        }
-        BackupError::Damaged { .. } => "use another backup: `quorate backup list` shows which there are",
-        BackupError::AlreadyThere { .. } => "run it again: the next one gets a name of its own",
+        BackupError::File { .. } => "check that the controller has free disk space and the directory is writable",
+        BackupError::Assembly { .. } => "no member has been stopped; check the etcd log for the cause, then try again",
+        BackupError::Damaged { .. } => "use another backup; run `quorate backup list` to list them",
+        BackupError::AlreadyThere { .. } => "try again; the next backup gets a new name",
         BackupError::TrialStart { .. } | BackupError::Differs { .. } | BackupError::V2Differs { .. } => {
-            "do not go on: take another backup (`quorate backup`), and find out why this one is not the live cluster"
+            "do not continue: take another backup (`quorate backup`), and find out why this one does not match the \
+             live cluster"
         }
-        _ => "take another backup (`quorate backup`) and see whether it comes out the same",
+        _ => "take another backup (`quorate backup`), and check whether it fails the same way",
     }
 }
 
-/// Nothing was stopped yet, and what is wrong is the backup, or this machine.
+/// No member has been stopped yet, so the problem is the backup or this machine.
 fn of_restore(error: &BackupError) -> &'static str {
     match error {
         BackupError::Host(_) | BackupError::Etcd(_) => of_backup(error),
-        BackupError::File { .. } => "see that the backup is there, whole and readable: `quorate backup verify ID`",
+        BackupError::File { .. } => {
+            "check that the backup exists, and is complete and readable: `quorate backup verify ID`"
+        }
         BackupError::Tool { .. } => {
-            "see that the disk of this machine has room for what is restored on trial; else restore another backup: \
-             `quorate backup list` shows what is kept"
+            "check that this machine has disk space for the test restore, or choose another backup from `quorate \
+             backup list`"
         }
-        _ => {
-            "restore another backup: `quorate backup list` shows what is kept, `quorate backup verify ID` reads it again"
-        }
+        _ => "choose another backup from `quorate backup list`, and check it with `quorate backup verify ID`",
     }
 }
 
@@ -315,7 +327,7 @@ mod tests {
         }
     }
 
-    /// Refusals and the spec's errors name their own.
+    /// Refusals and spec errors carry their own rules.
     #[test]
     fn every_error_names_a_rule() {
         for error in one_of_each() {

@@ -1,4 +1,4 @@
-//! Looks at hosts that no spec declares yet, by drafts of one.
+//! Imports an undeclared cluster by observing its hosts through successive drafts of a spec.
 
 use std::path::Path;
 
@@ -9,17 +9,17 @@ use crate::spec::Inputs;
 use crate::spec::model::Toggle;
 use crate::units::Version;
 
-/// A look for the units, one for the members' own names and those that nobody named, one for the units of these; one that finds no
-/// more, and one to spare.
+/// One observation for the units, one for the members' names and unlisted members, one for their units, one that finds
+/// nothing new, and one spare.
 const MOST_LOOKS: usize = 5;
 
-/// Most folders of members that are looked into.
+/// The maximum number of member directories to inspect.
 const MOST_FOLDERS: usize = 100;
 
-/// The file of members' arguments, by which a folder of plain processes is known.
+/// The file with a member's arguments, which identifies a directory of the process runtime.
 const ARGS: &str = "args";
 
-/// A spec, and what a plan of it comes to.
+/// A generated spec, and the result of planning it.
 pub struct Imported {
     pub text: String,
     pub version: Version,
@@ -27,11 +27,11 @@ pub struct Imported {
     pub members: Vec<String>,
     /// What a plan reports other than "no changes", and rights that the account lacks.
     pub problems: Vec<String>,
-    /// For the state of the spec: drift is what changes from now on.
+    /// The initial drift baseline, to be saved in the spec's state.
     pub as_left: Option<AsLeft>,
 }
 
-/// Looks, and makes the first spec of what is there. Nothing is written but in a scratch folder of this call.
+/// Observes the cluster and generates a spec for it. Writes only to its own temporary directory.
 pub async fn import(asked: &Asked, inputs: &Inputs) -> Result<Imported, SessionError> {
     let scratch = tempfile::tempdir().map_err(|reason| SessionError::Scratch { reason })?;
     let mut asked = asked.clone();
@@ -53,10 +53,10 @@ pub async fn import(asked: &Asked, inputs: &Inputs) -> Result<Imported, SessionE
         imported.problems.extend(missing_rights(&inventory));
         return Ok(imported);
     }
-    Err(ImportError(vec![format!("after {MOST_LOOKS} looks the list of members is still another one")]).into())
+    Err(ImportError(vec![format!("the member list is still changing after {MOST_LOOKS} observations")]).into())
 }
 
-/// The spec as `plan` takes it.
+/// Plans the generated spec, and collects any problems.
 async fn tried((scratch, inputs): (&Path, &Inputs), state: &str, text: String) -> Result<Imported, SessionError> {
     let text_with_state = format!("{text}\nquorate {{\n  state \"local\" {{ path = \"{state}\" }}\n}}\n");
     let session = open(scratch, &text_with_state, inputs)?;
@@ -83,7 +83,7 @@ async fn tried((scratch, inputs): (&Path, &Inputs), state: &str, text: String) -
 fn open(scratch: &Path, text: &str, inputs: &Inputs) -> Result<Session, SessionError> {
     std::fs::write(scratch.join("cluster.hcl"), text).map_err(|reason| SessionError::Scratch { reason })?;
     Session::open(scratch, inputs, None).map_err(|error| match error {
-        // The file is none that anybody knows: what is wrong with it is what counts.
+        // The user never sees this temporary file, so report the problems without their locations.
         SessionError::Spec(wrong) => {
             let each = wrong.0.into_iter().map(|one| format!("{}: {}", one.summary, one.detail));
             ImportError(each.collect()).into()
@@ -92,7 +92,7 @@ fn open(scratch: &Path, text: &str, inputs: &Inputs) -> Result<Session, SessionE
     })
 }
 
-/// The members whose folders are below one of plain processes.
+/// Lists the members in a directory of the process runtime.
 fn members_of(dir: &Path) -> Result<Vec<Target>, SessionError> {
     let unreadable = |error: std::io::Error| ImportError(vec![format!("{}: {error}", dir.display())]);
     let mut names = Vec::new();
@@ -103,7 +103,7 @@ fn members_of(dir: &Path) -> Result<Vec<Target>, SessionError> {
     }
     names.sort();
     if names.is_empty() {
-        return Err(ImportError(vec![format!("{}: no folder of a member is in it", dir.display())]).into());
+        return Err(ImportError(vec![format!("{} contains no member directories", dir.display())]).into());
     }
     Ok(names.into_iter().map(Target::here).collect())
 }

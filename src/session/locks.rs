@@ -1,5 +1,5 @@
-//! The locks of a command that changes something: one in the state, and one on every host, taken before anything is
-//! looked at, so that what is planned is still so when it is done.
+//! The locks of a command that makes changes: one on the state and one on each host. They are taken before observing,
+//! so that the plan is still valid when it is executed.
 
 use crate::execute::locks::Locks;
 use crate::host::{Host, HostLock, LockError, LockPlace, LockRequest};
@@ -10,51 +10,52 @@ use crate::spec::model::Connection;
 use crate::state::{Holder, State};
 use crate::units::Hinted;
 
-/// What is held on hosts, and on which hosts it could not be.
+/// The host locks that are held, and those that could not be taken.
 #[derive(Debug, Default)]
 pub struct HostLocks {
     pub held: Locks,
-    /// Each in a sentence.
+    /// One message for each lock that could not be taken.
     pub missing: Vec<String>,
 }
 
 impl Session {
-    /// For a command that makes a run. Everything that is looked at from now on is looked at under locks.
+    /// Locks the state for a command that records a run. All later observations also lock the hosts.
     pub fn lock_for_run(&mut self, command: &str) -> Result<(), SessionError> {
         let run = self.state.next_run_id()?;
         self.lock(command, Some(run))
     }
 
-    /// For a command that changes something without a run.
+    /// Locks the state for a command that makes changes without recording a run.
     pub fn lock_for_task(&mut self, command: &str) -> Result<(), SessionError> {
         self.lock(command, None)
     }
 
     fn lock(&mut self, command: &str, run: Option<String>) -> Result<(), SessionError> {
         let lock = self.state.lock(this_process(command, run.as_deref()))?;
-        // Nobody else writes any more.
+        // Safe now, because no other process can be writing.
         self.state.repair_journals()?;
         self.lock = Some(lock);
         Ok(())
     }
 
-    /// Who held the state before, and died without giving it back. Who had not begun to do anything left nothing.
+    /// Returns the previous holder if it died without releasing the lock. A holder that never started its run is
+    /// ignored.
     pub fn left_by(&self) -> Option<&Holder> {
         let left = self.lock.as_ref()?.left_by.as_ref()?;
         let runs = self.state.run_ids().unwrap_or_default();
         left.run.as_ref().is_none_or(|run| runs.contains(run)).then_some(left)
     }
 
-    /// Connects, takes one lock a connection and place, and does `then`: each as soon as its host is connected to. The first
-    /// member's lock decides: of two that begin at the same moment one gets all. Whoever holds one of them keeps all others
-    /// from changing anything, so what is seen under it stays so.
+    /// Connects to each host, takes its lock, and calls `then`, without waiting for the other hosts. The first member's
+    /// lock breaks ties, so one of two simultaneous runs gets all locks. Holding any lock blocks all other runs, so
+    /// what is observed under it stays valid.
     pub(super) async fn connect<T>(
         &self,
         then: impl AsyncFn(&Connection, &Host) -> T,
     ) -> Result<(Hosts, HostLocks, Vec<T>), SessionError> {
         let members = || self.cluster.members.iter();
         let first = members().min_by_key(|member| &member.name).map(|member| &member.connection);
-        // Members that share a connection are plain processes, and share their lock.
+        // Members that share a connection use the process runtime, and share a lock.
         let lock_of = |connection: &Connection| {
             let member = members().find(|member| member.connection == *connection);
             member.map(|member| self.cluster.runtime_of(&member.name).lock())
@@ -65,7 +66,7 @@ impl Session {
             let wanted = LockRequest { folder, name, record: lock.holder.line(), place };
             match host.lock(&wanted).await {
                 Ok(lock) => Ok(Some(Ok(lock))),
-                // Two names of one host: the lock there is ours already.
+                // The host has two names, and this run already holds its lock.
                 Err(LockError::Taken { record, .. }) if record == wanted.record => Ok(None),
                 Err(error @ LockError::Taken { .. }) => Err(taken(error)),
                 Err(error) => Ok(Some(Err(error.advised().pack()))),
@@ -74,7 +75,7 @@ impl Session {
         let each = async |connection: &Connection, host: &Host| {
             Ok::<_, SessionError>((take(connection, host).await?, then(connection, host).await))
         };
-        // A host that cannot be reached is a fact; what that means is for the plan to say.
+        // An unreachable host is a fact for the planner to evaluate, not an error.
         let (hosts, results) = connect_each(&self.cluster, &self.state.socket_dir(), each).await?;
         let (mut held, mut missing, mut done): (Vec<HostLock>, Vec<String>, Vec<T>) = Default::default();
         for (lock, then) in results {
@@ -89,18 +90,18 @@ impl Session {
     }
 }
 
-/// For the `unlock` command and others that only look.
+/// Describes this process as a lock holder, for `unlock` and read-only commands.
 pub fn this_process(command: &str, run: Option<&str>) -> Holder {
     let controller = controller();
     Holder::this_process(&controller.who, &controller.host, command, run)
 }
 
-/// Whether a holder is a process of this machine.
+/// Returns whether the holder is a process on this machine.
 pub fn is_here(holder: &Holder) -> bool {
     holder.is_of_machine(&controller().host)
 }
 
-/// The run that goes on right now in this state, if one does.
+/// Returns the ID of the active run in this state, if any.
 pub fn run_under_way(state: &State) -> Result<Option<String>, SessionError> {
     Ok(match state.look_at_lock()? {
         crate::state::LockSeen::Held(Some(holder)) => holder.run,
@@ -112,8 +113,7 @@ fn taken(error: LockError) -> SessionError {
     let LockError::Taken { host, path, record } = error else {
         return SessionError::HostsNotLocked { missing: vec![error.advised().pack()] };
     };
-    // It is what a host says: it is shown as a record, or not at all.
-    let holder =
-        Holder::read(&record).map_or_else(|| "by whom it does not say".to_owned(), |holder| holder.to_string());
+    // The record comes from a host, so show it only if it parses.
+    let holder = Holder::read(&record).map_or_else(|| "unknown holder".to_owned(), |holder| holder.to_string());
     SessionError::HostLocked { host, path, holder }
 }

@@ -1,8 +1,8 @@
-//! Session: opens what a command needs and calls the rooms in order: spec, knowledge, connections, observe, releases,
+//! Opens what a command needs and calls the other modules in order: spec, knowledge, connections, observe, releases,
 //! plan, execute.
 //!
-//! In comes where the spec is and what was given to it; out come plans, endings, backups, or a [`SessionError`]. It has
-//! no rules of its own, and prints nothing.
+//! Takes the spec's location and inputs, and returns plans, outcomes, backups or a [`SessionError`]. It makes no
+//! decisions of its own, and prints nothing.
 
 mod backup;
 mod baseline;
@@ -51,36 +51,36 @@ pub use rules::{CommandRule, RULES};
 pub use run::Ran;
 pub use shelves::Shelves;
 
-/// Where events of a run go.
+/// The callback that receives a run's events.
 pub type Events<'a> = &'a (dyn Fn(crate::execute::event::Event) + Send + Sync);
 
-/// A spec that was read, with one cluster chosen, and its state directory.
+/// A loaded spec with one selected cluster, and its state directory.
 pub struct Session {
     pub cluster: Cluster,
     pub warnings: Vec<Diagnostic>,
-    /// Names of the spec's variables whose values are never shown.
+    /// The names of the variables whose values are never shown.
     pub sensitive: Vec<String>,
-    /// What `drift` counts, and whom it tells.
+    /// What `drift` reports, and whom it notifies.
     pub drift: DriftPolicy,
     modules: Modules,
     state: State,
     /// Held by commands that change something.
     lock: Option<StateLock>,
-    /// How long a look waits for an answer of etcd.
+    /// How long an observation waits for etcd to respond.
     patience: Span,
-    /// A way over several rungs ends with the one to this minor.
+    /// The minor version at which a multi-version upgrade stops.
     until: Option<Minor>,
 }
 
-/// What is known of etcd, and the templates of new members: built in, or with a folder of the user's own over it.
+/// The etcd knowledge and the templates for new members: built in, optionally overlaid with the user's directory.
 struct Modules {
-    /// Laid out as `modules/`: `etcd/` and `runtime/`.
+    /// Has the same layout as `modules/`: `etcd/` and `runtime/`.
     dir: Option<PathBuf>,
     knowledge: Knowledge,
     templates: Templates,
 }
 
-/// What is known of etcd, with a folder of the user's own over it.
+/// Loads the etcd knowledge, optionally overlaid with the user's directory.
 pub fn knowledge_of(dir: Option<&Path>) -> Result<Knowledge, SessionError> {
     Ok(Modules::load(dir)?.knowledge)
 }
@@ -94,10 +94,9 @@ impl Modules {
         let unread = |why: String| KnowledgeError::Folder { dir: dir.to_owned(), why };
         std::fs::read_dir(dir).map_err(|error| unread(error.to_string()))?;
         let (etcd, runtime) = (dir.join("etcd"), dir.join("runtime"));
-        // Knowledge without templates is enough, and the other way round; a folder with neither is another one than was meant, often
-        // `modules/etcd` itself.
+        // Either subdirectory is enough. A directory with neither is probably a mistake, often `modules/etcd` itself.
         if !etcd.exists() && !runtime.exists() {
-            let why = "it has neither a folder \"etcd\", with knowledge, nor \"runtime\", with templates";
+            let why = "it has no \"etcd\" subdirectory (knowledge) and no \"runtime\" subdirectory (templates)";
             return Err(unread(why.to_owned()).into());
         }
         let knowledge = Knowledge::load(etcd.exists().then_some(etcd.as_path()))?;
@@ -107,12 +106,12 @@ impl Modules {
 }
 
 impl Session {
-    /// Plans from now on end with the rung to this minor.
+    /// Makes subsequent plans stop at this minor version.
     pub fn go_until(&mut self, minor: Option<Minor>) {
         self.until = minor;
     }
 
-    /// Reads the spec and chooses the cluster: the named one, or the only one.
+    /// Loads the spec and selects the named cluster, or the only one.
     pub fn open(dir: &Path, inputs: &Inputs, cluster: Option<&str>) -> Result<Self, SessionError> {
         let loaded = load(dir, inputs).map_err(SessionError::Spec)?;
         let cluster = choose(loaded.spec.clusters, cluster)?;
@@ -134,7 +133,7 @@ impl Session {
         })
     }
 
-    /// For a saved plan: what it declares stands for the spec.
+    /// Opens a session for a saved plan, using the plan's declared cluster instead of the spec.
     pub fn of_saved(plan: &Plan) -> Result<Self, SessionError> {
         let state = State::at(&plan.state_dir);
         let modules = Modules::load(plan.modules_dir.as_deref())?;
@@ -152,20 +151,20 @@ impl Session {
     }
 }
 
-/// The state of a spec, for commands that only look at what was kept: no cluster has to be named, and nothing is locked.
+/// A spec's state, for commands that only read stored records. It needs no cluster selection and takes no lock.
 pub struct Records {
     pub state: State,
-    /// The clusters that are declared, or the one that was named.
+    /// All declared clusters, or only the selected one.
     pub clusters: Vec<Cluster>,
     named: Option<ClusterName>,
     pub warnings: Vec<Diagnostic>,
-    /// Names of the spec's variables whose values are never shown.
+    /// The names of the variables whose values are never shown.
     pub sensitive: Vec<String>,
 }
 
 impl Records {
-    /// For who only looks at runs: these are told also where nobody gave the spec the values of its variables, as long as they are in
-    /// the usual folder.
+    /// Opens the records for reading runs. This works even with unset variables, as long as the state is in the default
+    /// directory.
     pub fn of_runs(dir: &Path, inputs: &Inputs, cluster: Option<&str>) -> Result<Self, SessionError> {
         let opened = Self::open(dir, inputs, cluster);
         let Err(SessionError::Spec(found)) = &opened else { return opened };
@@ -174,7 +173,7 @@ impl Records {
         if cluster.is_some() || !found.0.iter().all(is_harmless) || !state_dir.is_dir() {
             return opened;
         }
-        // Which of them are secret only the whole spec tells.
+        // Without a fully loaded spec, treat every value as sensitive.
         let sensitive = inputs.given.iter().filter_map(|given| match given {
             GivenOnLine::Value { name, .. } => Some(name.clone()),
             _ => None,
@@ -202,11 +201,11 @@ impl Records {
     }
 }
 
-/// Values that are shorter are no secret that could be kept.
+/// Shorter values are too short to be secrets.
 const SHORTEST_SECRET: usize = 4;
 
-/// The variables whose values a plan of this cluster does not hold: they may have become a password, or a part of one, or a token in
-/// a URL, whatever they were declared as. So they are not repeated.
+/// Returns the variables whose values do not appear in a plan of this cluster. However they were declared, they may be
+/// part of a password or a URL token, so they are never repeated.
 fn not_in_plans(given: &[GivenOnLine], cluster: &Cluster) -> Vec<String> {
     let stored = serde_json::to_string(&cluster.sealed()).unwrap_or_default();
     let is_plain = |value: &str| value.parse::<bool>().is_ok() || value.chars().count() < SHORTEST_SECRET;
@@ -219,7 +218,7 @@ fn not_in_plans(given: &[GivenOnLine], cluster: &Cluster) -> Vec<String> {
     hidden.collect()
 }
 
-/// Whether the spec in a folder declares the cluster of a name, whatever its values are.
+/// Checks that the spec in a directory declares the named cluster, without evaluating its variables.
 pub fn check_cluster(dir: &Path, name: &str) -> Result<(), SessionError> {
     let declared: Vec<ClusterName> = cluster_names(dir).iter().filter_map(|name| name.parse().ok()).collect();
     choose_cluster(&declared, Some(name)).map(drop).map_err(SessionError::Cluster)
@@ -229,7 +228,7 @@ fn choose(clusters: Vec<Cluster>, wanted: Option<&str>) -> Result<Cluster, Sessi
     let names: Vec<ClusterName> = clusters.iter().map(|cluster| cluster.name.clone()).collect();
     let chosen = choose_cluster(&names, wanted).map_err(SessionError::Cluster)?;
     let found = clusters.into_iter().find(|cluster| &cluster.name == chosen);
-    // It is one of them: its name was taken from there.
+    // Always found, because the name came from this list.
     found.ok_or_else(|| SessionError::Cluster("the spec declares no cluster".to_owned()))
 }
 
@@ -254,7 +253,7 @@ mod tests {
         ];
         let session = Session::open(dir.path(), &Inputs { given, ..Inputs::default() }, None).unwrap();
         assert_eq!(session.sensitive, ["pw", "in", "sig"]);
-        // Runs are told without the other values as well.
+        // Runs can be opened without the other values.
         std::fs::create_dir_all(default_state_dir(dir.path())).unwrap();
         let some = Inputs { given: vec![value("pw", "hush-1")], ..Inputs::default() };
         assert_eq!(Records::of_runs(dir.path(), &some, None).unwrap().sensitive, ["pw"]);

@@ -10,7 +10,8 @@ use crate::runtime::owning_package;
 use crate::session::connect::Hosts;
 use crate::spec::model::Cluster;
 
-/// One exchange with each host whose binary is not the declared version, or not the one that its member runs.
+/// Makes one round trip to each host whose binary differs from the declared version or from the one that its member is
+/// running.
 pub(super) async fn look_up(cluster: &Cluster, members: &mut [MemberView], hosts: &Hosts, timeout: Duration) {
     if !cluster.runtime.may_use_packaged_binary() {
         return;
@@ -25,7 +26,7 @@ pub(super) async fn look_up(cluster: &Cluster, members: &mut [MemberView], hosts
             match owning_package(host, &binary.path, timeout).await {
                 Ok(package) => binary.package = package,
                 Err(error) => {
-                    tracing::warn!(member = %view.name, %error, "cannot tell whether a package owns the binary")
+                    tracing::warn!(member = %view.name, %error, "cannot determine whether a package owns the binary")
                 }
             }
         }

@@ -1,7 +1,8 @@
-//! After a rung on which nobody may change users: whether somebody has done it all the same.
+//! Checks for lost passwords after a rung during which users must not be changed.
 //!
-//! A password that is set through a 3.5 member is none on members that still run 3.4 (`auth-frozen-3.5` in the knowledge): anybody
-//! gets in there as that user, until it is set again. No gate sees that, and etcd says nothing of it.
+//! A password that is set through a 3.5 member is empty on members that still run 3.4 (`auth-frozen-3.5` in the
+//! knowledge). Anyone can then log in to those members as that user, until the password is set again. No gate detects
+//! this, and etcd does not report it.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +20,7 @@ use crate::units::{Hinted, MemberName};
 const MOST_USERS: usize = 200;
 
 impl Session {
-    /// Tells of users whom a member lets in without a password.
+    /// Reports the users that a member authenticates without a password.
     pub(super) async fn tell_of_lost_passwords(&self, plan: &Plan, live: &Live, events: Events<'_>) {
         if plan.kind != Kind::Upgrade || self.cluster.client.login.is_none() || !self.wants_users_frozen(plan) {
             return;
@@ -28,11 +29,11 @@ impl Session {
         let Some(client) = clients.values().next() else { return };
         let users = match client.users().await {
             Ok(users) => users,
-            // Authentication is off.
+            // Authentication is disabled.
             Err(EtcdError::Refused { .. }) => return,
             Err(error) => {
                 let text = format!(
-                    "whether all users have their passwords still could not be seen: {error}",
+                    "cannot check whether all users still have their passwords: {error}",
                     error = error.with_inline_hints()
                 );
                 return events(Event::Notice { text });
@@ -49,8 +50,8 @@ impl Session {
         for (user, members) in open {
             let members: Vec<&str> = members.into_iter().map(MemberName::as_str).collect();
             let text = format!(
-                "user {} has no password on {}: it was set while versions were mixed, and anybody can log in there. Set it again: \
-                 etcdctl user passwd",
+                "user {} has no password on {}, so anyone can log in as that user. The password was set while \
+                 versions were mixed. Set it again: etcdctl user passwd",
                 crate::spec::quoted(&user),
                 members.join(", ")
             );
@@ -58,7 +59,7 @@ impl Session {
         }
         if users.len() > tried.len() {
             let text = format!(
-                "of {} users the first {MOST_USERS} were tried: each has a password on all members",
+                "the cluster has {} users, and the passwords of only the first {MOST_USERS} were checked",
                 users.len()
             );
             events(Event::Notice { text });

@@ -1,4 +1,4 @@
-//! From a look at the cluster to a plan, and from a saved plan to a cluster that is still the one it was made for.
+//! Observes the cluster and plans, or checks that a saved plan still matches the cluster.
 
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
@@ -24,33 +24,33 @@ use crate::spec::model::Toggle;
 use crate::state::{StoredRun, new_id};
 use crate::units::{Bytes, Span};
 
-/// The bound of each exchange with a host while looking, and of each request to etcd.
+/// The timeouts for each round trip to a host during an observation, and for each etcd request.
 const PROBE_DEADLINE: Span = Span::from_secs(30);
 pub(super) const ETCD_DEADLINE: Span = Span::from_secs(5);
 
-/// So many runs of its kind say how long the steps of a plan take, looked for among so many of all kinds: backups are taken often.
+/// The number of past runs of the same kind that are used to estimate step durations.
 const MOST_PAST_RUNS: usize = 3;
-/// Most runs that are looked at for these.
+/// The number of recent runs to search for them. It is much higher because backups are frequent.
 const MOST_RUNS: usize = 50;
 
-/// Open connections, and what was seen over them.
+/// Open connections, and the observation made over them.
 pub struct Live {
     pub(super) hosts: Hosts,
     pub(super) observation: Observation,
     pub(super) found: Found,
-    /// The backup that is restored, where one is.
+    /// The backup to restore, if any.
     pub(super) restore: Option<RestoreWorld>,
     pub(super) locks: HostLocks,
 }
 
-/// A plan, and what it was made over.
+/// A plan, with the connections and observation that it was made from.
 pub struct Planned {
     pub plan: Plan,
     pub live: Live,
 }
 
 impl Live {
-    /// How many exchanges each host had so far, by its label.
+    /// Returns the number of round trips to each host so far, by label.
     pub fn round_trips(&self) -> Vec<(String, u64)> {
         let mut seen: Vec<(String, u64)> = self
             .hosts
@@ -68,7 +68,7 @@ impl Live {
         v2_left::look_up_hidden(&mut self.observation, &self.hosts, (&new_id(), PROBE_DEADLINE.duration())).await;
     }
 
-    /// Lets the locks go, and closes all connections.
+    /// Releases the locks and closes all connections.
     pub async fn close(self) {
         self.locks.held.release().await;
         for host in self.hosts.into_values().flatten() {
@@ -78,9 +78,9 @@ impl Live {
 }
 
 impl Session {
-    /// Looks at the cluster, gets the releases that are needed, and plans.
+    /// Observes the cluster, fetches the required releases, and plans.
     pub async fn plan(&self, events: Events<'_>) -> Result<Planned, SessionError> {
-        // Most hosts are what this machine is: what is in the cache for it is read while they are connected to.
+        // Most hosts have the controller's platform, so read its cached release while connecting.
         let cache = self.state.cache_dir();
         let platform = Platform::of_controller();
         let (live, ()) = tokio::join!(
@@ -113,7 +113,7 @@ impl Session {
                 ..self.input(live, creation)
             })
         };
-        // Nothing is fetched for a plan that would be refused for other reasons, or that has nothing to do.
+        // Download nothing for a plan that is empty, or that would be refused for other reasons.
         let first = decide(&live, &Found::default());
         let wanted = wanted_releases(&self.cluster, &live.observation.inventory, knowledge);
         let refusals = match first {
@@ -127,7 +127,7 @@ impl Session {
                 None => Err(SessionError::Refused(refusals)),
             };
         }
-        tracing::debug!("getting the releases");
+        tracing::debug!("fetching the releases");
         let found = get(self, wanted, events).await?;
         if !ends_v2_content {
             live.count_hidden_v2_keys().await;
@@ -143,7 +143,7 @@ impl Session {
         }
     }
 
-    /// With estimates by what the last runs of its kind took. Those that cannot be read say nothing.
+    /// Adjusts the estimates using recent runs of the same kind. Unreadable runs are skipped.
     fn at_its_pace(&self, mut plan: Plan) -> Plan {
         if plan.is_empty() {
             return plan;
@@ -157,12 +157,10 @@ impl Session {
         plan
     }
 
-    /// Looks again, for a saved plan; refuses when what it was decided on is no longer so.
+    /// Observes the cluster for a saved plan, and refuses the plan if its basis has changed.
     pub async fn reopen(&self, saved: &Plan, events: Events<'_>) -> Result<Live, SessionError> {
         if saved.declared != self.cluster.sealed() {
-            return Err(SessionError::Stale(vec![
-                "the spec declares something else than the plan was made from".to_owned(),
-            ]));
+            return Err(SessionError::Stale(vec!["the spec has changed since the plan was made".to_owned()]));
         }
         let mut live = self.look(Toggle::Off).await?;
         let differences = changed_since(saved, &live.observation.inventory);
@@ -170,7 +168,7 @@ impl Session {
             return Err(SessionError::Stale(differences));
         }
         if let Some(run) = self.applied_by(saved)? {
-            return Err(SessionError::Stale(vec![format!("run {run} has done what it says already")]));
+            return Err(SessionError::Stale(vec![format!("run {run} has already applied this plan")]));
         }
         if saved.kind == Kind::Create {
             self.still_creates(&live)?;
@@ -188,7 +186,7 @@ impl Session {
             })
             .map(|pin| {
                 format!(
-                    "etcd {} for {} is no longer the release that was planned ({})",
+                    "etcd {} for {} no longer matches the planned release ({})",
                     pin.version,
                     pin.arch,
                     live.found.missing.join("; ")
@@ -203,7 +201,8 @@ impl Session {
         Ok(live)
     }
 
-    /// The run that has carried out this very plan. What it rests on may be so again: the same versions, other data.
+    /// Returns the run that already applied this plan. The basis alone is not enough, because the cluster may be back
+    /// at the same versions with different data.
     fn applied_by(&self, saved: &Plan) -> Result<Option<String>, SessionError> {
         let digest = saved.digest();
         let is_of_it = |run: &StoredRun| {
@@ -217,13 +216,13 @@ impl Session {
         Ok(runs.find_map(|(id, run)| run.ok().filter(is_of_it).map(|_| id)))
     }
 
-    /// Nothing is there, as when the plan was made: not because a disk is away.
+    /// Checks that the cluster is still absent, and does not just appear so because a disk is missing.
     fn still_creates(&self, live: &Live) -> Result<(), SessionError> {
         let refusals = refused_creation(&self.input(live, self.creation()));
         if refusals.is_empty() { Ok(()) } else { Err(SessionError::Refused(refusals)) }
     }
 
-    /// What a plan is made from that needs no release.
+    /// Returns the planner's input, without any releases.
     pub(super) fn input<'a>(&'a self, live: &'a Live, creation: Creation) -> Input<'a> {
         Input {
             cluster: &self.cluster,
@@ -241,8 +240,8 @@ impl Session {
         }
     }
 
-    /// What of the facts that a plan was decided on is no longer so: for one that somebody was asked about, and may have
-    /// taken his time. Looks again over the connections that are open.
+    /// Returns the facts in the plan's basis that have changed, such as while the user was deciding whether to approve
+    /// it. Observes again over the open connections.
     pub async fn changed_since(&self, plan: &Plan, live: &Live) -> Vec<String> {
         changed_since(plan, &self.look_again(live).await)
     }
@@ -257,7 +256,7 @@ impl Session {
         observation.inventory
     }
 
-    /// The next look need not read them again.
+    /// Caches the file digests, so that the next observation need not read the files again.
     fn remember_files(&self, before: &SeenFiles, observation: &Observation) {
         let next = before.clone().with(&observation.seen_files);
         if next != *before {
@@ -281,7 +280,7 @@ impl Session {
         let seen_files = SeenFiles::read(&self.state.seen_files());
         let nonce = new_id();
         let options = || self.looking(&seen_files, &nonce, hashes);
-        tracing::debug!("connecting to the hosts, and looking at each as soon as it is connected to");
+        tracing::debug!("connecting to the hosts and observing each one");
         let (hosts, locks, looks) = self
             .connect(async |connection, host| {
                 let (host, options) = (Ok(host.clone()), options());
@@ -298,14 +297,15 @@ impl Session {
         }
         let mut observation = conclude(&self.cluster, looks, &options).await;
         observation.inventory.places_here = self.places_here();
-        tracing::debug!("all hosts and members were looked at");
+        tracing::debug!("observed all hosts and members");
         self.remember_files(&seen_files, &observation);
         self.remember_that_it_serves(&observation.inventory);
         self.remember_new_members(&observation.inventory);
         Ok(Live { hosts, observation, found: Found::default(), restore: None, locks })
     }
 
-    /// Where backups and their trials go. What cannot be told is left out: it is found when it is needed.
+    /// Returns the local directories for backups and test restores. One that cannot be checked is omitted, and any
+    /// problem appears when it is used.
     fn places_here(&self) -> Vec<PlaceHere> {
         let backups = Some((Holds::Backups, self.cluster.backup.dir.clone()));
         let trials = self.state.scratch_dir().ok().map(|dir| (Holds::Trials, dir));
@@ -319,7 +319,7 @@ fn changed_since(plan: &Plan, inventory: &Inventory) -> Vec<String> {
     differences
 }
 
-/// The folder itself may still have to be made: the nearest one above it tells.
+/// The directory may not exist yet, so this uses its nearest existing ancestor.
 fn place_here(holds: Holds, path: &Path) -> Option<PlaceHere> {
     let there = path.ancestors().find(|folder| folder.is_dir())?;
     let (room, folder) = (rustix::fs::statvfs(there).ok()?, there.metadata().ok()?);

@@ -1,4 +1,4 @@
-//! What was kept of runs and backups: read, and put together.
+//! Reads and combines the stored records of runs and backups.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -14,43 +14,43 @@ use crate::spec::model::Cluster;
 use crate::state::{Holder, State, StateError, StoredRun};
 use crate::units::{ClusterName, Version};
 
-/// A run, or why it cannot be read.
+/// A stored run, or the reason that it cannot be read.
 pub struct Recorded {
     pub id: String,
     pub run: Result<StoredRun, StateError>,
-    /// It goes on right now.
+    /// Whether the run is in progress.
     pub is_under_way: bool,
 }
 
-/// A folder that is no backup, or none any more.
+/// A directory that does not contain a valid backup.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct BrokenBackup {
-    /// The folder's name.
+    /// The directory's name.
     pub id: String,
     pub why: String,
 }
 
-/// Backups of one cluster.
+/// The backups of one cluster.
 pub struct Backups {
     pub cluster: ClusterName,
     pub complete: Vec<Kept>,
     pub broken: Vec<BrokenBackup>,
-    /// What runs may still need, and why.
+    /// The backups that runs may still need, and why.
     pub needed: BTreeMap<String, String>,
 }
 
-/// What members had logged during a run and nobody expected; `None` where it was not kept.
+/// Returns the unexpected lines that members logged during a run, or `None` if they were not recorded.
 pub fn unexpected_lines(state: &State, run: &str) -> Option<Vec<UnexpectedLines>> {
     serde_json::from_slice(&state.logs(run)?).ok()
 }
 
 impl Records {
-    /// The same, of a run that is shown.
+    /// Returns the unexpected log lines of a run in this state.
     pub fn unexpected_lines(&self, run: &str) -> Option<Vec<UnexpectedLines>> {
         unexpected_lines(&self.state, run)
     }
 
-    /// All runs of the chosen clusters, oldest first.
+    /// Returns all runs of the selected clusters, oldest first.
     pub fn runs(&self) -> Result<Vec<Recorded>, SessionError> {
         let under_way = run_under_way(&self.state)?;
         let ids = self.state.run_ids()?;
@@ -68,10 +68,10 @@ impl Records {
         Ok(Recorded { id: id.to_owned(), run: Ok(run), is_under_way })
     }
 
-    /// One that cannot be read could be of any cluster.
+    /// An unreadable run is included, because it could belong to any cluster.
     fn concerns(&self, recorded: &Recorded) -> bool {
         let cluster = recorded.run.as_ref().ok().and_then(cluster_of);
-        // A cluster that is declared no more has a history as well, unless one was named.
+        // Unless a cluster was selected, include the history of clusters that are no longer declared.
         self.clusters.len() != 1
             || self.named.is_none()
             || cluster.is_none_or(|name| self.named.as_ref() == Some(&name))
@@ -82,7 +82,7 @@ impl Records {
     }
 }
 
-/// The backups that a run took and that are still kept, by its journal.
+/// Returns the backups in a run's journal that still exist.
 pub fn kept_backups(run: &StoredRun) -> Vec<Kept> {
     let taken = run.journal.lines.iter().filter_map(|line| match &line.entry {
         Entry::Outcome { result: EffectResult::Done { detail: Detail::Backup { id, dir, .. } }, .. } => Some((id, dir)),
@@ -92,8 +92,9 @@ pub fn kept_backups(run: &StoredRun) -> Vec<Kept> {
     found.collect()
 }
 
-/// What the spec has to declare for a restore of a backup that this run took: what it declares, or what the run led to, where it
-/// came through and that version is known to take the backup; else what the members ran before.
+/// Returns the version that the spec must declare to restore a backup from this run. If the run succeeded, this is the
+/// declared or target version, provided that it is known to accept the backup. Otherwise it is the version that the
+/// members ran before.
 pub fn restored_at(run: &StoredRun, kept: &Kept) -> Version {
     let manifest = &kept.manifest;
     let Ok(plan) = &run.plan else { return manifest.server_version.clone() };
@@ -101,13 +102,13 @@ pub fn restored_at(run: &StoredRun, kept: &Kept) -> Version {
     let came_through =
         matches!(run.journal.lines.last().map(|line| &line.entry), Some(Entry::RunEnded { ending: Ending::Succeeded }));
     let (before, to, declared) = (&manifest.server_version, &plan.summary.to, &plan.declared.version);
-    // Some backups are taken by the next version only.
+    // Some backups can only be restored by the next version.
     let in_order = if came_through { [declared, to, before] } else { [before, to, declared] };
     let is_known = |to: &&Version| restore::is_known(&knowledge, before, manifest.v2.is_some(), to);
     in_order.into_iter().find(is_known).unwrap_or(before).clone()
 }
 
-/// The runs of the rungs before this one, where one declaration has led over several: the oldest first.
+/// Returns the runs of the earlier rungs in a multi-version upgrade, oldest first.
 pub fn rungs_before(state: &State, run: &StoredRun) -> Vec<StoredRun> {
     let Ok(last) = &run.plan else { return Vec::new() };
     let Ok(runs) = changing_runs(state, &last.cluster) else { return Vec::new() };
@@ -128,12 +129,12 @@ pub fn rungs_before(state: &State, run: &StoredRun) -> Vec<StoredRun> {
 }
 
 impl Session {
-    /// For what is told of a run after its end.
+    /// Returns the state, for reporting on a finished run.
     pub fn state(&self) -> &State {
         &self.state
     }
 
-    /// What pruning would come to now.
+    /// Returns what pruning would remove and keep.
     pub fn pruning(&self) -> Result<Pruning, SessionError> {
         let policy = &self.cluster.backup;
         let listing = list(&policy.dir)?;
@@ -141,7 +142,7 @@ impl Session {
         Ok(backup::decide_pruning(listing, &self.cluster.name, policy.keep, &needed))
     }
 
-    /// Prunes.
+    /// Removes the backups that the retention policy does not keep.
     pub fn prune(&self) -> Result<(), SessionError> {
         let policy = &self.cluster.backup;
         let needed = needed_backups(&self.state, &self.cluster)?;
@@ -163,12 +164,16 @@ fn list(dir: &Path) -> Result<Listing, SessionError> {
     Ok(backup::list(dir)?)
 }
 
-/// Backups that may still be needed, and why: of the runs that are kept here; those that are being restored, by whomever; and those
-/// that were taken before a change by quorate with another state, which alone knows whether that was finished.
+/// Returns the backups that may still be needed, and why:
+///
+/// - those needed by runs in this state
+/// - those that anyone is restoring
+/// - those taken before a change by a run with a different state, since only that state records whether the change
+///   finished
 pub(super) fn needed_backups(state: &State, cluster: &Cluster) -> Result<BTreeMap<String, String>, SessionError> {
     let mut needed = needed_runs_of(state, &cluster.name)?.why;
     let own: BTreeSet<String> = state.run_ids()?.into_iter().collect();
-    // A folder that cannot be read is told by whoever needs it.
+    // Callers that need the directory report it if it is unreadable.
     let taken = backup::list(&cluster.backup.dir).map(|listing| listing.complete).unwrap_or_default();
     for kept in taken {
         if let Some(record) = backup::unfinished_restore(&kept.path) {
@@ -177,7 +182,7 @@ pub(super) fn needed_backups(state: &State, cluster: &Cluster) -> Result<BTreeMa
         let Manifest { id, before: Some(version), .. } = kept.manifest else { continue };
         if !own.contains(&id) {
             let why = format!(
-                "taken before a change to {version} by quorate with another state: whether that needs it is known there"
+                "taken before a change to {version} by a run with a different state directory, which may still need it"
             );
             needed.entry(id).or_insert(why);
         }
@@ -187,16 +192,16 @@ pub(super) fn needed_backups(state: &State, cluster: &Cluster) -> Result<BTreeMa
 
 fn restored_by(holder: Option<&Holder>) -> String {
     let who = holder.map_or_else(
-        || "somebody began to restore it".to_owned(),
+        || "a restore from it was started".to_owned(),
         |holder| {
-            let text = format!("{} on {} began to restore it at {}", holder.who, holder.controller, holder.since);
+            let text = format!("{} on {} started a restore from it at {}", holder.who, holder.controller, holder.since);
             crate::etcd::shown(text.as_bytes())
         },
     );
-    format!("{who}, and has not finished")
+    format!("{who} and is unfinished")
 }
 
-/// Runs of a cluster that may still be needed. A run that cannot be read could be one of them.
+/// Returns a cluster's runs that may still be needed. An unreadable run could be one of them.
 pub(super) fn needed_runs_of(state: &State, cluster: &ClusterName) -> Result<NeededRuns, SessionError> {
     let past = |(id, run): (String, Result<StoredRun, StateError>)| match run {
         Ok(run) => PastRun::new(&id, run.plan.as_ref().ok(), has_succeeded(&run)),
@@ -205,8 +210,8 @@ pub(super) fn needed_runs_of(state: &State, cluster: &ClusterName) -> Result<Nee
     Ok(needed_runs(changing_runs(state, cluster)?.map(past)))
 }
 
-/// Runs that may have changed a cluster, the newest first, each read when its turn comes; one that cannot be read may be of any
-/// cluster. Backups are passed over by the heads of their plans: there may be thousands.
+/// Lazily reads the runs that may have changed a cluster, newest first. An unreadable run is included, because it could
+/// belong to any cluster. Backup runs are skipped by their plan header, because there may be thousands.
 pub(super) fn changing_runs<'a>(
     state: &'a State,
     cluster: &'a ClusterName,

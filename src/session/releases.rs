@@ -1,4 +1,4 @@
-//! Gets the releases that a plan needs, and pins them.
+//! Fetches and pins the releases that a plan needs.
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
@@ -14,7 +14,7 @@ use crate::session::plan::Live;
 use crate::session::{Events, Session, SessionError};
 use crate::units::Version;
 
-/// What could be had, and why the rest could not.
+/// The releases that were fetched, and why the others could not be.
 #[derive(Default)]
 pub struct Found {
     pub releases: Vec<Release>,
@@ -38,7 +38,7 @@ pub async fn get(
         async move {
             let told = Mutex::new(0);
             let progress = |fetched: Fetched| {
-                // A line for each megabyte is enough for anybody.
+                // Report progress at most once per megabyte.
                 let Ok(mut told) = told.lock() else { return };
                 if fetched.done.0 >> 20 > *told || Some(fetched.done) == fetched.total {
                     *told = fetched.done.0 >> 20;

@@ -1,4 +1,5 @@
-//! A restore at a person's wish: the backup is opened and restored on trial, then planned like any other work.
+//! On-demand restores. The backup is opened and test-restored, and the restore is then planned like any other
+//! operation.
 
 use std::path::Path;
 
@@ -22,7 +23,7 @@ use crate::spec::model::{Toggle, Verify};
 use crate::units::{Hinted, Version};
 
 impl Session {
-    /// Opens the backup, looks at what is there, tries the backup with the declared version, and plans.
+    /// Opens the backup, observes the cluster, test-restores the backup with the declared version, and plans.
     pub async fn plan_restore(&self, which: &str, begin: Begin, events: Events<'_>) -> Result<Planned, SessionError> {
         self.plan_restore_with_bump(which, begin, None, events).await
     }
@@ -43,7 +44,7 @@ impl Session {
         };
         let mut live = self.look(Toggle::Off).await?;
         live.count_hidden_v2_keys().await;
-        // Nothing is fetched or tried for a plan that would be refused for other reasons.
+        // Skip the download and the test restore if the plan would be refused for other reasons.
         let told = Examined::by_manifest(&opened.kept.manifest);
         if let Err(refusals) = self.decide_restore(&live, &Found::default(), &source(&told, Proof::Manifest), begin) {
             let refusals: Vec<Refusal> =
@@ -66,8 +67,8 @@ impl Session {
         Ok(Planned { plan, live })
     }
 
-    /// Hosts and plans name the backup of an interrupted restore by its id. If the spec's folder has no backup with this id,
-    /// an earlier run may have recorded its path.
+    /// Hosts and plans name the backup of an interrupted restore by its ID. If the spec's backup directory has no such
+    /// backup, an earlier run may have recorded its path.
     async fn open_backup(&self, which: &str) -> Result<Opened, SessionError> {
         let dir = &self.cluster.backup.dir;
         if which.contains('/') || Path::new(which).is_file() || backup::find(dir, which)?.is_some() {
@@ -89,7 +90,8 @@ impl Session {
         backup::open(dir, which).await.map_err(SessionError::NotRestorable)
     }
 
-    /// Performs it, and, when it is complete, forgets what was packed for it. All that time the backup says that it is needed.
+    /// Executes a restore plan, and removes its packed data on success. A marker file protects the backup from pruning
+    /// in the meantime.
     pub async fn execute_restore(
         &self,
         plan: &Plan,
@@ -98,24 +100,21 @@ impl Session {
         events: Events<'_>,
     ) -> Result<Ran, SessionError> {
         let Some(restore) = &live.restore else { return self.execute(plan, live, stop, events).await };
-        // A snapshot file is the user's: nothing is written beside it, and nothing prunes it.
+        // A snapshot file belongs to the user: it gets no marker file, and is never pruned.
         let backup = Some(&restore.opened.kept).filter(|_| !restore.opened.is_snapshot_file());
         let holder = self.lock.as_ref().map(|lock| lock.holder.line()).unwrap_or_default();
         if let Some(Err(error)) = backup.map(|backup| backup::begin_restore(&backup.path, &holder)) {
-            // Who can write nothing there removes nothing from there either.
+            // Not fatal: a user who cannot write to the directory cannot prune it either.
             events(Event::Notice {
-                text: format!(
-                    "that the backup is being restored is not noted beside it: {error}",
-                    error = error.with_inline_hints()
-                ),
+                text: format!("cannot mark the backup as being restored: {error}", error = error.with_inline_hints()),
             });
         }
         let ran = self.execute(plan, live, stop, events).await?;
         if ran.ending == Ending::Succeeded {
-            // The cluster is restored all the same.
+            // Cleanup errors do not fail the restore.
             let told = |error: &dyn Hinted| {
                 let error = error.with_inline_hints();
-                events(Event::Notice { text: format!("what was left for the restore could not be removed: {error}") });
+                events(Event::Notice { text: format!("cannot remove the restore's leftover files: {error}") });
             };
             if let Err(error) = packed_set::forget(&restore.packed_dir) {
                 told(&error);
@@ -127,7 +126,7 @@ impl Session {
         Ok(ran)
     }
 
-    /// Restores of other backups that were begun before, and given up for this one, are at their end as well.
+    /// Removes the restore markers, including those of earlier restores that were abandoned for this one.
     fn end_restores(&self, restored: Option<&Kept>) -> Result<(), BackupError> {
         let others = backup::list(&self.cluster.backup.dir).map(|listing| listing.complete).unwrap_or_default();
         let given_up = others.iter().filter(|kept| kept.manifest.cluster == self.cluster.name);
@@ -211,7 +210,7 @@ impl Session {
         RestoreSource {
             cluster: self.cluster.name.clone(),
             cluster_id: None,
-            // Without a recorded version, the test restore shows whether the declared one can read the data.
+            // Without a recorded version, the test restore shows whether the declared version can read the data.
             version: manifest.cluster_version.clone().unwrap_or_else(|| self.cluster.version.clone()),
             snapshot_file: Some(SnapshotFile { minor: manifest.cluster_version.as_ref().map(Version::minor) }),
             ..source
@@ -219,7 +218,7 @@ impl Session {
     }
 }
 
-/// This only selects advice, so a database that cannot be read here is left to the test restore.
+/// This only selects a hint, so an unreadable database is left for the test restore to report.
 async fn has_kubernetes_keys(opened: &Opened) -> bool {
     let Some(snapshot) = &opened.snapshot else { return false };
     SnapshotDb::read(&snapshot.path, SnapshotDb::has_kubernetes_keys).await.unwrap_or(false)

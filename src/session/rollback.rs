@@ -1,4 +1,4 @@
-//! Back to what was there before: looks at the cluster, and at what the last runs left in the state.
+//! Plans a rollback from the live cluster and the recent runs in the state.
 
 use std::borrow::Borrow;
 use std::collections::BTreeMap;
@@ -19,7 +19,7 @@ use crate::session::{Events, Session, SessionError};
 use crate::state::{StateError, StoredRun};
 use crate::units::{ClusterName, MemberName, Sha256, Version};
 
-/// What a rollback came to, before anything is done.
+/// The result of planning a rollback.
 pub enum RollbackPlanned {
     Plan(Box<Planned>),
     Nothing { why: String },
@@ -27,7 +27,7 @@ pub enum RollbackPlanned {
 }
 
 impl Session {
-    /// Looks at the cluster, and plans the way back.
+    /// Observes the cluster, and plans a rollback.
     pub async fn plan_rollback(&self, asked: &Asked, events: Events<'_>) -> Result<RollbackPlanned, SessionError> {
         let mut live = self.look(self.cluster.rollout.compare_hashes).await?;
         match self.decide(&mut live, asked, events).await? {
@@ -47,7 +47,8 @@ impl Session {
         }
     }
 
-    /// The way back to the declared version, where members are on both sides of it and that loses nothing.
+    /// Plans a rollback to the declared version, if the members are split between it and another version and no data
+    /// would be lost.
     pub(super) async fn back_to_declared(
         &self,
         live: &mut Live,
@@ -59,12 +60,12 @@ impl Session {
         let asked = Asked { to: Some(self.cluster.version.clone()), by: By::Swap };
         match self.decide(live, &asked, events).await? {
             Ok(Rollback::Plan(plan)) => Ok(Some(*plan)),
-            // What was refused before tells more of it.
+            // The caller's earlier refusals explain the problem better.
             Ok(Rollback::Nothing(_) | Rollback::Choices(_)) | Err(_) => Ok(None),
         }
     }
 
-    /// Releases are got only where no binary was kept for the way back.
+    /// Plans the rollback. Fetches releases only if the old binaries were not kept.
     async fn decide(
         &self,
         live: &mut Live,
@@ -88,9 +89,10 @@ impl Session {
         Ok(decided)
     }
 
-    /// The runs that changed members' binaries, the newest first, down to the one that left a version.
+    /// Returns the runs that changed member binaries, newest first, back to the one that moved away from the version
+    /// `left`.
     fn changes(&self, left: Option<&Version>) -> Result<Vec<LastRun>, SessionError> {
-        // One that cannot be read may be an upgrade: what came before it is not taken for the last.
+        // Stop at an unreadable run: it may be an upgrade, so an earlier run must not be mistaken for the latest.
         let read = |(id, run): (String, Result<StoredRun, StateError>)| {
             let run = run.ok()?;
             Some((id, run.plan.ok()?, run.journal.lines))
@@ -98,13 +100,13 @@ impl Session {
         let mut changes =
             changes(&self.cluster.name, changing_runs(&self.state, &self.cluster.name)?.map_while(read), left);
         for run in &mut changes {
-            // Somebody may have removed it since.
+            // The backup may have been removed since.
             run.backup.take_if(|backup| !has_manifest(Path::new(&backup.dir)));
         }
         Ok(changes)
     }
 
-    /// The newest of each version of etcd. Backups that cannot be looked at are none that could be named.
+    /// Returns the newest backup of each etcd version. Unreadable backups are skipped.
     fn backups_by_version(&self) -> BTreeMap<Version, BackupTaken> {
         let kept = backup::list(&self.cluster.backup.dir).map(|listing| listing.complete).unwrap_or_default();
         let own = kept.into_iter().filter(|kept| kept.manifest.cluster == self.cluster.name);
@@ -117,8 +119,8 @@ impl Session {
     }
 }
 
-/// One that was cut off and gone on with is several runs to one version: what each of them changed is put together.
-/// Read down to the one that left a version, or, where none is asked for, the last.
+/// Merges the changes of an interrupted run and the runs that resumed it, since they have the same target version.
+/// Stops at the run that moved away from the version `left`, or after the latest change if `left` is `None`.
 pub fn changes<P: Borrow<Plan>, L: Borrow<[Line]>>(
     cluster: &ClusterName,
     newest_first: impl IntoIterator<Item = (String, P, L)>,
@@ -152,8 +154,8 @@ pub fn changes<P: Borrow<Plan>, L: Borrow<[Line]>>(
     changes
 }
 
-/// Whether a member was taken to another version, or was about to be: also where the binary was in place already, and it was only
-/// restarted.
+/// Returns whether the run started to change a member's version. This includes a plain restart, when the new binary was
+/// already in place.
 fn began(plan: &Plan, lines: &[Line]) -> bool {
     let changes = |name: &MemberName| {
         plan.steps().any(|step| match &step.action {
@@ -201,7 +203,7 @@ mod tests {
     use crate::journal::JOURNAL_FORMAT;
     use crate::view::testing::fixtures::upgrade;
 
-    /// Where somebody had put the new binary in place before, members are only restarted: that is an upgrade as well.
+    /// If the new binary was installed beforehand, the members are only restarted. That still counts as an upgrade.
     #[test]
     fn an_upgrade_without_a_swap_is_the_last_one() {
         let plan = upgrade();

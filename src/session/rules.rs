@@ -1,5 +1,5 @@
-//! The rules behind errors that end a command before there is a plan, or while its run is on. `quorate explain NAME`
-//! shows them; the rules that refuse a plan are the planner's, those of a spec the spec's.
+//! The rules for errors that end a command before it has a plan, or during its run. `quorate explain NAME` shows them.
+//! The planner and the spec define their own rules.
 
 use super::error::SessionError;
 use crate::execute::ExecuteError;
@@ -7,97 +7,103 @@ use crate::state::StateError;
 use crate::units::{RuleKind, rules};
 
 rules! {
-    /// What a command is held to.
+    /// A rule that commands must satisfy.
     CommandRule of RuleKind::Command;
     Approved: "approved",
-        "Nothing is changed before somebody has approved of it: at a terminal, or beforehand.",
-        "What is done to a cluster is what somebody has seen and wanted.",
-        "Answer `yes` at a terminal; without one, `quorate plan -out=FILE`, read it with `quorate show FILE`, then `quorate apply FILE`.";
+        "Changes require approval, either at a terminal or in advance.",
+        "A cluster should only receive changes that a user has reviewed and accepted.",
+        "Answer `yes` at a terminal. Without one, run `quorate plan -out=FILE`, review it with `quorate show FILE`, \
+         then run `quorate apply FILE`.";
     BackupProven: "backup-proven",
-        "A backup counts when it was read again, and, unless the spec says otherwise, restored on trial and compared.",
-        "One that cannot be restored is found out on the day on which it is needed.",
-        "See what the check says, mend it, and run `quorate backup` again; nothing was changed meanwhile.";
+        "A backup must be read back and, unless the spec disables it, pass a test restore and comparison.",
+        "Otherwise, an unusable backup would only be discovered when it is needed.",
+        "Fix the problem that the check reports, and run `quorate backup` again. Nothing was changed.";
     BackupRestorable: "backup-restorable",
-        "What is restored is whole: its files are as its manifest says, and a trial of it serves what it holds.",
-        "Data that is put in the place of a cluster's own must not turn out to be cut short.",
-        "Take another: `quorate backup list` shows those that are kept, `quorate backup verify all` reads each again.";
+        "A backup to restore must be intact: its files match its manifest, and a test restore serves its data.",
+        "A cluster's data must not be replaced with a truncated backup.",
+        "Use another backup. `quorate backup list` lists them, and `quorate backup verify all` verifies them.";
     ClusterChosen: "cluster-chosen",
-        "It is clear which cluster of a spec is meant.",
-        "Of several, the wrong one would be changed.",
-        "Name one that the spec declares: -cluster=NAME.";
+        "A command must select exactly one of the spec's clusters.",
+        "Otherwise, the wrong cluster could be changed.",
+        "Select a declared cluster with -cluster=NAME.";
     CommandLine: "command-line",
-        "The options and arguments of a command fit together, and name what there is.",
-        "What was meant is never guessed.",
-        "`quorate help COMMAND` shows what it takes, with examples.";
+        "A command's options and arguments must be compatible, and refer to things that exist.",
+        "Quorate does not guess what an invalid command means.",
+        "Run `quorate help COMMAND` for its options and examples.";
     FileUsable: "file-usable",
-        "A file or folder that a command reads or writes is there for it: of the right kind, with the rights, with room on its disk.",
-        "A result that is not all there is none, and nothing else is ever written over.",
-        "See that the path, its owner, mode and disk are right, or name another.";
+        "Every file and directory that a command uses must have the right type and permissions, and enough disk space.",
+        "Incomplete output is not usable, and unrelated files must not be overwritten.",
+        "Check the path, its owner and mode, and the disk space, or choose another path.";
     HostLock: "host-lock",
-        "All hosts are locked by one run, and stay so while it changes something.",
-        "Two runs at once, of two specs or from two machines, could each stop a member and believe that the others serve.",
-        "Wait until the other has ended, or end it there; a lock goes with its connection, also after kill -9.";
+        "A run must hold the lock on every host while it makes changes.",
+        "Two concurrent runs, from different specs or machines, could each stop a member while assuming that the \
+         others are serving.",
+        "Wait for the other run to finish, or stop it. A lock is released when its connection closes, even after \
+         kill -9.";
     IdKnown: "id-known",
-        "A run or a backup that is named is one that is kept.",
-        "Another one never stands in for it.",
-        "`quorate runs` and `quorate backup list` show what is kept.";
+        "A run ID or backup ID must refer to a stored run or backup.",
+        "Quorate never substitutes a different one.",
+        "Run `quorate runs` or `quorate backup list` to see the IDs.";
     ImportClear: "import-clear",
-        "All hosts that are named for an import can be looked at, and what is seen there is one cluster.",
-        "Where they contradict each other, a spec would be a guess.",
-        "Mend what is named, or name the hosts, the unit (-unit) and the account (-user, -sudo) that are meant.";
+        "All hosts given to an import must be reachable, and belong to one cluster.",
+        "If the hosts contradict each other, the generated spec would be a guess.",
+        "Fix the reported problem, or specify the hosts, the unit (-unit) and the account (-user, -sudo).";
     JournalSound: "journal-sound",
-        "The journal of a run is as it was written.",
-        "What was done to a cluster is not guessed from a file that somebody changed.",
-        "Leave the file as it is; `quorate plan` looks at what is there, and shows what is left to do.";
+        "A run's journal must be unmodified.",
+        "A modified journal is not a reliable record of what was done to the cluster.",
+        "Leave the file as it is. Run `quorate plan` to check the cluster and see the remaining work.";
     MachineFit: "machine-fit",
-        "The machine that quorate runs on gives it what every program gets: threads, signals, ports.",
-        "Nothing is begun that could not be ended safely.",
-        "See what is named, and the limits of this user (ulimit -a); then run it again.";
+        "The machine that runs quorate must provide basic resources: threads, signal handlers and ports.",
+        "Quorate does not start work that it could not stop safely.",
+        "Check the reported resource and the user's limits (ulimit -a), then try again.";
     MemberReached: "member-reached",
-        "The host of a member that a command is to talk to is reached, and its client port is known.",
-        "What is not seen is not assumed.",
-        "See that `ssh` reaches the host as the spec says; where the port is not found there, set `client_url` in the member block.";
+        "The host of each member that a command contacts must be reachable, and the member's client port must be \
+         known.",
+        "Quorate makes no assumptions about a member that it cannot observe.",
+        "Check that `ssh` can reach the host with the spec's settings. If the port cannot be detected, set \
+         `client_url` in the member block.";
     ModulesSound: "modules-sound",
-        "Every file of the folder that `modules` names can be read, and says what such a file may say.",
-        "Decisions rest on it; a fact that is read wrong is a wrong decision.",
-        "Correct the file, or take it away: then the built-in one counts.";
+        "Every file in the `modules` directory must be readable and valid.",
+        "Plans depend on these files, so a misread fact would lead to a wrong decision.",
+        "Fix the file, or remove it to use the built-in one.";
     NoBug: "no-bug",
-        "Quorate does what it says, or says why not; it never breaks off by a mistake of its own.",
-        "What it was about to do is not done then, and what it had begun stands in the journal.",
-        "`quorate plan` looks at what is there, and shows what is left; then please report what was said.";
+        "Quorate must either complete a command or report why it cannot. It must not crash.",
+        "After a crash, the pending work is not done. The journal records any work that was started.",
+        "Run `quorate plan` to check the cluster and see the remaining work. Then report the bug, with the error \
+         message.";
     ReleaseAtHand: "release-at-hand",
-        "The release whose tools take, try or restore a backup can be had, with its digest.",
-        "A backup that cannot be tried is not known to be one.",
+        "The release whose tools take, test or restore a backup must be available and match its digest.",
+        "A backup that cannot be tested is not known to be usable.",
         "Check the `release` blocks, or put the release where one of them points.";
     SavedPlanHolds: "saved-plan-holds",
-        "A saved plan is done while the cluster is the one that it was made for: members, versions, binaries, options, \
-         units, certificates. It is done once.",
-        "What was read and approved is what is done, or nothing is.",
-        "Make a new one: `quorate plan -out=FILE`.";
+        "A saved plan can be applied only once, and only while the cluster's members, versions, binaries, options, \
+         units and certificates are unchanged.",
+        "Quorate applies exactly what was reviewed and approved, or nothing.",
+        "Create a new plan: `quorate plan -out=FILE`.";
     SavedPlanWhole: "saved-plan-whole",
-        "A saved plan is whole, as it was written, and of this quorate's format.",
-        "One that was cut short or edited says other things than those that somebody read and approved.",
-        "Make a new one: `quorate plan -out=FILE`.";
+        "A saved plan must be complete, unmodified, and in a format that this version of quorate reads.",
+        "A truncated or edited plan is not the plan that was reviewed and approved.",
+        "Create a new plan: `quorate plan -out=FILE`.";
     SomethingSeen: "something-seen",
-        "At least one host of the cluster can be looked at.",
-        "Where nothing is seen, nothing can be said.",
-        "See that `ssh` reaches the hosts as the spec says: user, port, key, `become`.";
+        "At least one of the cluster's hosts must be reachable.",
+        "Without an observation, there is nothing to report.",
+        "Check that `ssh` can reach the hosts with the spec's user, port, key and `become` settings.";
     StateLock: "state-lock",
-        "One run at a time uses a state folder.",
-        "Two would write one journal, and neither could be trusted.",
-        "Wait until the other has ended, or end it there; `quorate unlock` takes away the record of a holder on another \
-         machine, once you have looked there.";
+        "Only one run at a time may use a state directory.",
+        "Two runs would write to the same journal, and neither record could be trusted.",
+        "Wait for the other run to finish, or stop it. If the holder is on another machine, check that it has \
+         exited, then run `quorate unlock`.";
     StateUsable: "state-usable",
-        "The state folder can be read and written to, with room on its disk.",
-        "Nothing is done that cannot be recorded.",
-        "See its owner, mode and disk, or name another: `path` of the state block.";
+        "The state directory must be readable and writable, and have free disk space.",
+        "Quorate makes no change that it cannot record.",
+        "Check its owner, mode and disk space, or set a different `path` in the state block.";
     StepDone: "step-done",
-        "Each step of a run is done, or the run ends there.",
-        "The next one would be done to a cluster that nobody has planned for.",
-        "Do what is named; then `quorate plan` looks at what is there, and shows what is left.";
+        "A run stops at the first step that fails.",
+        "The next step would act on a cluster state that the plan did not expect.",
+        "Fix the reported problem, then run `quorate plan` to check the cluster and see the remaining work.";
 }
 
-/// The rule that an error is about. Refusals and the spec's errors name their own, each of them one.
+/// Returns the rule for an error. Refusals and spec errors each carry their own rule.
 pub(super) fn of(error: &SessionError) -> Option<CommandRule> {
     Some(match error {
         SessionError::Spec(_) | SessionError::Refused(_) => return None,
@@ -137,7 +143,7 @@ mod tests {
 
     use super::*;
 
-    /// One that is left over would be explained to nobody.
+    /// An unused rule would be documented for no reason.
     #[test]
     fn each_rule_is_one_that_some_error_names() {
         let mut code = String::new();
@@ -147,7 +153,7 @@ mod tests {
             }
         }
         for rule in CommandRule::ALL {
-            assert!(code.contains(&format!("CommandRule::{rule:?}")), "no error names {}", rule.name());
+            assert!(code.contains(&format!("CommandRule::{rule:?}")), "no error uses {}", rule.name());
         }
         assert!(CommandRule::ALL.iter().map(|rule| rule.name()).eq(RULES.iter().map(|rule| rule.name)));
     }

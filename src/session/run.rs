@@ -1,4 +1,4 @@
-//! Performs a plan over open connections.
+//! Executes a plan over open connections.
 
 use std::collections::BTreeMap;
 use std::os::unix::fs::MetadataExt as _;
@@ -18,14 +18,14 @@ use crate::session::{Events, Session, SessionError, records};
 use crate::state::Run;
 use crate::units::{Advised, MemberName};
 
-/// A run that has ended.
+/// A finished run.
 pub struct Ran {
     pub run: Run,
     pub ending: Ending,
 }
 
 impl Session {
-    /// Performs the plan, journaled below the state directory.
+    /// Executes the plan, with a journal in the state directory.
     pub async fn execute(
         &self,
         plan: &Plan,
@@ -33,12 +33,12 @@ impl Session {
         stop: StopSignal,
         events: Events<'_>,
     ) -> Result<Ran, SessionError> {
-        tracing::debug!("the run begins");
+        tracing::debug!("starting the run");
         let lock = self.lock.as_ref().ok_or(SessionError::NotLocked)?;
         if !live.locks.missing.is_empty() {
             return Err(SessionError::HostsNotLocked { missing: live.locks.missing.clone() });
         }
-        // Before there is a run: what cannot be begun leaves none.
+        // Do this before creating the run, so that a failure to start leaves no record.
         let world = self.world(live)?;
         let run = match &lock.holder.run {
             Some(id) if !self.state.run_ids()?.contains(id) => self.state.begin_run_as(id, plan)?,
@@ -61,8 +61,8 @@ impl Session {
         Ok(Ran { run, ending })
     }
 
-    /// Runs, and remembers what members are started with at a good end. They are looked at as soon as nothing on their hosts changes any
-    /// more, which is while etcd moves the cluster version: that takes none of anybody's time.
+    /// Awaits the run, and records the members' startup options as the drift baseline if it succeeds. To save time, it
+    /// observes them while etcd updates the cluster version, when the hosts no longer change.
     async fn approving(
         &self,
         live: &Live,
@@ -138,20 +138,20 @@ impl Session {
 fn client(live: &Live, name: &MemberName) -> Result<Client, SessionError> {
     live.observation.clients.get(name).cloned().ok_or_else(|| {
         let view = live.observation.inventory.member(name);
-        let seen = view.and_then(|view| view.etcd.why()).unwrap_or("not looked at").to_owned();
+        let seen = view.and_then(|view| view.etcd.why()).unwrap_or("not observed").to_owned();
         let advice = view.map(|view| view.failure.hints.clone()).unwrap_or_default();
         SessionError::NoClient { member: name.clone(), why: Advised { seen, advice }.pack() }
     })
 }
 
-/// The step that waits for the cluster version, where all that is left after it is to compare data.
+/// Returns the step that waits for the cluster version, if only data comparisons follow it.
 fn last_to_change_hosts(plan: &Plan) -> Option<StepId> {
     let mut steps: Vec<_> = plan.steps().collect();
     while steps.pop_if(|step| matches!(step.action, Action::CompareData { .. })).is_some() {}
     steps.last().filter(|step| matches!(step.action, Action::Finish { .. })).map(|step| step.id)
 }
 
-/// Who runs this, where: for the journal.
+/// Returns the current user and host, for the journal.
 pub(super) fn controller() -> Controller {
     let variable = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
     let account = || {

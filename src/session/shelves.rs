@@ -1,4 +1,4 @@
-//! Ids that are kept, by the names of folders alone: what is offered to somebody who types one.
+//! Lists stored run and backup IDs from directory names alone, for shell completion.
 
 use std::path::{Path, PathBuf};
 
@@ -6,18 +6,17 @@ use crate::backup;
 use crate::spec::{Inputs, default_backup_dir, default_state_dir, load};
 use crate::state::ids_in;
 
-/// Most backups that are offered: each is looked at.
+/// The maximum number of backups to offer, since each one needs a file check.
 const MOST_BACKUPS: usize = 1000;
 
-/// Where a spec keeps runs and backups. Nothing of it has to be there, and nothing is made.
+/// The directories of a spec's runs and backups. They need not exist, and are never created.
 pub struct Shelves {
     state_dir: PathBuf,
     backup_dirs: Vec<PathBuf>,
 }
 
 impl Shelves {
-    /// Of the spec in a folder, of all its clusters or the named one. Where the spec does not hold: the places of one
-    /// that says nothing about them.
+    /// Returns the directories for the named cluster, or for all clusters. Uses the defaults if the spec is invalid.
     pub fn of_spec(dir: &Path, inputs: &Inputs, cluster: Option<&str>) -> Self {
         let Ok(loaded) = load(dir, inputs) else {
             let state_dir = default_state_dir(dir);
@@ -31,12 +30,12 @@ impl Shelves {
         Self { state_dir: loaded.spec.settings.state_dir, backup_dirs }
     }
 
-    /// The newest first. Where the folder cannot be read, there are none.
+    /// Returns the run IDs, newest first, or none if the directory is unreadable.
     pub fn run_ids(&self) -> Vec<String> {
         ids_in(&self.state_dir.join("runs"))
     }
 
-    /// The newest first: the names of folders with a manifest in them, which nobody has read.
+    /// Returns the names of the directories that contain a manifest, newest first. The manifests are not read.
     pub fn backup_ids(&self) -> Vec<String> {
         let of_folder = |dir: &PathBuf| {
             let is_backup = |id: &String| backup::has_manifest(&dir.join(id));

@@ -1,4 +1,4 @@
-//! Applies a plan and then the rungs that it foresaw, under one approval. Each is planned again when its turn comes.
+//! Applies a plan and then its forecast rungs, under one approval. Each rung is planned again just before it runs.
 
 use std::time::{Duration, Instant};
 
@@ -7,14 +7,14 @@ use crate::plan::model::Plan;
 use crate::session::{Live, Planned};
 use crate::units::{Span, Version};
 
-/// How far a multi-version upgrade has come.
+/// The progress of a multi-version upgrade.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Completed {
     pub rungs: usize,
     pub took: Duration,
 }
 
-/// What happens between runs.
+/// An event between runs.
 pub(crate) enum PathEvent<'a> {
     Soaking { next: &'a Version, duration: Span },
     NextRung(&'a Plan),

@@ -1,23 +1,24 @@
-//! Options among the words of a command line.
+//! Rewrites options in the words of a command line.
 
 use crate::knowledge::Knowledge;
 use crate::observe::options::flags;
 use crate::settings::decide::{Fate, Setting};
 
-/// What becomes of one word.
+/// The change to one word.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Word {
     Stays,
-    /// Only the option's name in it changes.
+    /// Only the option's name changes.
     Renamed {
         old: String,
         new: String,
     },
-    /// These words stand in its place.
+    /// The word is replaced by these words.
     Becomes(Vec<String>),
 }
 
-/// The options of a command line. `hidden`: etcd takes nothing of it but the name of the config file.
+/// Returns the options of a command line. If `hidden` is set, etcd ignores all of them except the name of the config
+/// file.
 pub fn settings(words: &[String], hidden: bool, knowledge: &Knowledge) -> Vec<Setting> {
     let flags = flags(words, knowledge);
     let later = |place: usize| flags[place + 1..].iter().any(|later| later.name == flags[place].name);
@@ -32,7 +33,7 @@ pub fn settings(words: &[String], hidden: bool, knowledge: &Knowledge) -> Vec<Se
         .collect()
 }
 
-/// What becomes of each word, by what becomes of each option.
+/// Translates the decision for each option into a change to each word.
 pub fn words(words: &[String], fates: &[Fate], knowledge: &Knowledge) -> Vec<Word> {
     let mut out = vec![Word::Stays; words.len()];
     for (flag, fate) in flags(words, knowledge).iter().zip(fates) {
@@ -53,7 +54,7 @@ pub fn words(words: &[String], fates: &[Fate], knowledge: &Knowledge) -> Vec<Wor
     out
 }
 
-/// The command line after it.
+/// Returns the command line with the changes applied.
 pub fn applied(words: &[String], changes: &[Word]) -> Vec<String> {
     words
         .iter()
@@ -66,7 +67,7 @@ pub fn applied(words: &[String], changes: &[Word]) -> Vec<String> {
         .collect()
 }
 
-/// A word, or its raw text with quotes around it, under another option's name.
+/// Renames the option in a word, which may be raw text with quotes.
 pub fn renamed(word: &str, old: &str, new: &str) -> String {
     word.replacen(old, new, 1)
 }

@@ -1,5 +1,5 @@
-//! Options in etcd's own config file: only keys and values of options that change are touched, so comments, order and
-//! quoting stay. What is written is read again: where it does not say exactly what it should, it is not given out.
+//! Rewrites options in etcd's config file. Only the keys and values that change are touched, so comments, order and
+//! quoting are preserved. The result is parsed again, and returned only if it has exactly the intended options.
 
 use crate::knowledge::{ConfigRuleKind, Knowledge};
 use crate::observe::config_file::{Entry, Place, options, parse, parse_placed};
@@ -7,8 +7,8 @@ use crate::settings::config_value::{self, is_of_wrong_type, section_and_leaf};
 use crate::settings::decide::{Fate, Setting, is_same};
 use crate::units::Version;
 
-/// JSON is YAML, and etcd reads it; other programs want it to stay JSON.
-const NOT_JSON: &str = "it is JSON, and would not be after the change";
+/// etcd reads JSON as YAML, but other programs may need the file to stay JSON.
+const NOT_JSON: &str = "it is JSON, and would no longer be after the change";
 
 fn stays_json(before: &str, after: &str) -> Result<(), String> {
     let is_json = |text: &str| serde_json::from_str::<serde::de::IgnoredAny>(text).is_ok();
@@ -16,16 +16,16 @@ fn stays_json(before: &str, after: &str) -> Result<(), String> {
 }
 
 /// Why a file is not edited.
-const NOT_PLAIN: &str = "it is written in a way that quorate does not edit (one `key: value` on a line of its own)";
+const NOT_PLAIN: &str = "it uses a syntax that quorate does not edit (only one `key: value` per line is supported)";
 
-/// The options of a config file as a version reads them, one for each entry.
+/// Returns the options of a config file as a version reads them, one for each entry.
 pub fn settings(entries: &[Entry], version: &Version, knowledge: &Knowledge) -> Vec<Setting> {
     let all = options(entries, Some(version), knowledge).into_iter();
     all.map(|set| Setting { name: set.name, value: set.value, effective: set.effective }).collect()
 }
 
-/// What the form of the file adds to the fates of its options: a value is written as the version reads it, and a key without a value
-/// is removed if another option gets its name, or if the version rejects it.
+/// Adjusts the decisions to the file format. A value is rewritten in the type that the version expects. A key without a
+/// value is removed if another option takes its name, or if the version rejects it.
 pub fn fit_to_file(entries: &[Entry], fates: &mut [Fate], to: &Version, knowledge: &Knowledge) {
     for (at, (entry, setting)) in entries.iter().zip(settings(entries, to, knowledge)).enumerate() {
         let takes_its_name =
@@ -48,7 +48,7 @@ fn needs_value(key: &str, version: &Version, knowledge: &Knowledge) -> bool {
     })
 }
 
-/// The file with one more option: behind its key where that stands there without a value, else in its section, or at the end.
+/// Adds an option to the file: after its key if that exists without a value, otherwise in its section or at the end.
 pub fn with_another(
     text: &str,
     (name, value): (&str, &str),
@@ -68,7 +68,7 @@ pub fn with_another(
     let mut after = parse(&out).map_err(|_| NOT_PLAIN)?;
     let is_it = |set: &Setting| set.effective && set.name == name && is_same(&set.value, value);
     after.remove(settings(&after, to, knowledge).iter().position(is_it).ok_or(NOT_PLAIN)?);
-    // A section that was empty is no entry any more.
+    // A section that was empty no longer counts as an entry.
     before.retain(|entry| entry.key != section);
     if after != before {
         return Err(NOT_PLAIN.to_owned());
@@ -76,8 +76,8 @@ pub fn with_another(
     stays_json(text, &out).map(|()| out)
 }
 
-/// A line at the head of a section, or at the end of the file. `None` where it cannot be told which is that section's head: of two
-/// with one name etcd would read the second alone.
+/// Inserts a line at the start of a section, or at the end of the file. Returns `None` if the section's header is
+/// ambiguous, because etcd reads only the second of two sections with the same name.
 fn with_line(text: &str, section: &str, line: &str) -> Option<String> {
     let end = if text.contains("\r\n") { "\r\n" } else { "\n" };
     let whole = if text.is_empty() || text.ends_with('\n') { text.to_owned() } else { format!("{text}{end}") };
@@ -99,14 +99,14 @@ fn with_line(text: &str, section: &str, line: &str) -> Option<String> {
     }
 }
 
-/// What some characters of the file become.
+/// A replacement for a range of characters.
 struct Change {
     from: usize,
     to: usize,
     text: String,
 }
 
-/// The file after it.
+/// Returns the file with the decisions applied.
 pub fn edited(text: &str, fates: &[Fate], to: &Version, knowledge: &Knowledge) -> Result<String, String> {
     let (entries, places): (Vec<_>, Vec<_>) =
         parse_placed(text).map_err(|error| error.to_string())?.into_iter().unzip();
@@ -153,10 +153,10 @@ impl Writer<'_> {
         changes: &mut Vec<Change>,
     ) -> Result<(), String> {
         let (key, mut value) = (self.moved(&place.key), self.moved(&place.value));
-        // The parser counts what follows a quoted value on its line to it.
+        // The parser includes the rest of the line in the range of a quoted value.
         value.1 = self.end_of_quotes(value.0).map_or(value.1, |end| end.min(value.1));
         let (begin, end) = self.line(key.0);
-        // Of `discovery:`, with nothing behind it, the parser names a place elsewhere.
+        // For a key without a value, such as `discovery:`, the parser reports a location elsewhere.
         if entry.value.is_empty() && (value.0 == value.1 || value.1 > end) {
             let colon = self.characters[key.1.min(end)..end].iter().position(|&c| c == ':');
             let behind = colon.map_or(value.0, |colon| key.1 + colon + 1);
@@ -169,13 +169,13 @@ impl Writer<'_> {
             if !on_one_line || !plain || !is_comment(&String::from_iter(rest)) {
                 return Err(NOT_PLAIN.to_owned());
             }
-            // With the end of the line, so that no empty one is left.
+            // Remove the line break too, so that no empty line is left.
             changes.push(Change { from: begin, to: (end + 1).min(self.characters.len()), text: String::new() });
             return Ok(());
         };
         let (parent, _) = section_and_leaf(&entry.key);
         let leaf = self.leaf(name, parent)?;
-        // As JSON has it.
+        // Keep the quotes around the key, which JSON requires.
         let is_quoted = self.characters.get(key.0) == Some(&'"') && self.characters.get(key.1 - 1) == Some(&'"');
         changes.push(Change { from: key.0, to: key.1, text: if is_quoted { format!("\"{leaf}\"") } else { leaf } });
         if entry.is_null() || *becomes != setting.value || is_of_wrong_type(entry, self.to, self.knowledge) {
@@ -206,7 +206,7 @@ impl Writer<'_> {
         ((range.start + self.mark).min(most), (range.end + self.mark).min(most))
     }
 
-    /// Behind the closing quote of a value that begins there with one.
+    /// Returns the position after the closing quote, if a quoted value starts at `from`.
     fn end_of_quotes(&self, from: usize) -> Option<usize> {
         let quote = *self.characters.get(from).filter(|c| ['"', '\''].contains(c))?;
         let mut at = from + 1;
@@ -221,19 +221,20 @@ impl Writer<'_> {
         }
     }
 
-    /// Begin of the line of a character, and its end: where its line break is, or the file ends.
+    /// Returns the start and end of the line that contains a character. The end is its line break, or the end of the
+    /// file.
     fn line(&self, at: usize) -> (usize, usize) {
         let begin = self.characters[..at].iter().rposition(|&c| c == '\n').map_or(0, |place| place + 1);
         let length = self.characters[at..].iter().position(|&c| c == '\n').unwrap_or(self.characters.len() - at);
         (begin, at + length)
     }
 
-    /// The last part of an option's key, where that stands below the same key as the one whose place it takes.
+    /// Returns the last part of an option's key, which must be in the same section as the key that it replaces.
     fn leaf(&self, name: &str, below: &str) -> Result<String, String> {
         let key = config_value::key(name, self.to, self.knowledge)?;
         let (section, leaf) = section_and_leaf(key);
         if section != below {
-            return Err(format!("{key}, which takes its place, stands in another part of the file"));
+            return Err(format!("its replacement {key} belongs in another section of the file"));
         }
         Ok(leaf.to_owned())
     }
@@ -243,12 +244,12 @@ impl Writer<'_> {
     }
 }
 
-/// Or nothing at all.
+/// Whether the text is a comment or blank.
 fn is_comment(text: &str) -> bool {
     text.trim_start().chars().next().is_none_or(|first| first == '#')
 }
 
-/// The same options, with those that change in place of what they were.
+/// Checks that the edited file has the same options as before, apart from the intended changes.
 fn says_what_it_should(after: &[Setting], before: &[Setting], fates: &[Fate]) -> Result<(), String> {
     let of = |(old, fate): (&Setting, &Fate)| match fate {
         Fate::Becomes(new) => new.clone(),

@@ -1,4 +1,5 @@
-//! What becomes of each option of one place (a command line, a config file) under another version: by knowledge alone.
+//! Decides what happens to each option of one source (a command line or a config file) under another version, from
+//! knowledge alone.
 
 use std::collections::BTreeMap;
 
@@ -6,44 +7,44 @@ use crate::knowledge::{ConfigRuleKind, Flag, FlagKind, FlagState, Knowledge, Rep
 use crate::observe::inventory::MemberFacts;
 use crate::units::{GoDuration, Version, without_secrets};
 
-/// The option that switches features on and off by name.
+/// The option that enables and disables features by name.
 pub const FEATURE_GATES: &str = "feature-gates";
 
-/// One option as it is set in its place.
+/// One option as it is set in its source.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Setting {
     pub name: String,
     pub value: String,
-    /// False for one that a later one of the same place, or another place, hides.
+    /// False if a later option in the same source, or another source, overrides it.
     pub effective: bool,
 }
 
-/// What becomes of it.
+/// What happens to an option.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Fate {
     Stays,
-    /// These stand in its place; none: it goes.
+    /// The option is replaced by these, or removed if there are none.
     Becomes(Vec<(String, String)>),
-    /// The version does not know it, and it cannot be rewritten: why.
+    /// Why an option that the version does not accept cannot be rewritten.
     Unfit(String),
 }
 
 impl Fate {
-    /// Something takes its place, or nothing does.
+    /// Whether the option is replaced or removed.
     pub fn changes(&self) -> bool {
         matches!(self, Self::Becomes(_))
     }
 }
 
-/// What is asked of one place.
+/// The inputs for deciding on the options of one source.
 pub struct Question<'a> {
     pub knowledge: &'a Knowledge,
     pub to: &'a Version,
-    /// What the spec declares of an option.
+    /// Returns the value that the spec declares for an option.
     pub declared: &'a dyn Fn(&str) -> Option<&'a str>,
-    /// Whether an option of this place is left alone: it has no effect today either.
+    /// Whether an option in this source is left alone because it already has no effect.
     pub ignored_today: &'a dyn Fn(&str) -> bool,
-    /// Where else an option is set, so that both together would be too many.
+    /// Returns where else an option is set, because setting it here too would conflict.
     pub elsewhere: &'a dyn Fn(&str) -> Option<String>,
 }
 
@@ -63,7 +64,7 @@ pub fn decide(settings: &[Setting], question: &Question<'_>) -> Vec<Fate> {
     fates
 }
 
-/// A gate that takes the place of an option.
+/// A feature gate that replaces an option.
 struct Gate {
     place: usize,
     name: String,
@@ -98,10 +99,10 @@ fn one((place, setting): (usize, &Setting), all: &[Setting], question: &Question
         let older = older_form(&setting.name, &value, to, knowledge).into_iter().collect::<Option<Vec<_>>>();
         let older =
             older.map(|parts| parts.into_iter().map(|(name, value)| as_wanted(name, value, question)).collect());
-        let why = || format!("{} comes with {first} only", setting.name);
+        let why = || format!("{} was only added in {first}", setting.name);
         return older.map_or_else(|| Fate::Unfit(why()), Fate::Becomes);
     }
-    // An empty text is as good as none.
+    // An empty value counts as unset.
     if value.is_empty() {
         return Fate::Becomes(Vec::new());
     }
@@ -115,7 +116,7 @@ fn one((place, setting): (usize, &Setting), all: &[Setting], question: &Question
         }
         Some(Replacement::Options { set, when_value }) if when_value.as_ref().is_none_or(|when| *when == value) => {
             let set = set.iter().map(|(name, becomes)| (name.clone(), becomes.replace("{value}", &value)));
-            // What keeps its value stands first: only its name changes then.
+            // The option that keeps the value comes first, so that only the name changes.
             let (mut kept, others): (Vec<_>, Vec<_>) = set.partition(|(_, becomes)| *becomes == value);
             kept.extend(others);
             Fate::Becomes(kept)
@@ -125,11 +126,11 @@ fn one((place, setting): (usize, &Setting), all: &[Setting], question: &Question
             Fate::Becomes(url.options(&value, |name| is_here(name) || (question.elsewhere)(name).is_some()))
         }
         Some(Replacement::Options { .. } | Replacement::Remove) => Fate::Becomes(Vec::new()),
-        None => Fate::Unfit(format!("nothing is known that takes the place of {}", setting.name)),
+        None => Fate::Unfit(format!("{} has no known replacement", setting.name)),
     }
 }
 
-/// The equivalent of a value that `version` rejects, if there is one.
+/// Returns the equivalent of a value that `version` rejects, if there is one.
 pub(crate) fn substitute_value(name: &str, value: &str, version: &Version, knowledge: &Knowledge) -> Option<String> {
     knowledge.config_rules(version).find_map(|rule| match &rule.rule {
         ConfigRuleKind::ValueRefused { option, values, instead }
@@ -141,8 +142,8 @@ pub(crate) fn substitute_value(name: &str, value: &str, version: &Version, knowl
     })
 }
 
-/// An option that this version knows by two names, or as a gate as well: where the spec declares the newer form, that takes its place,
-/// for together they end the server.
+/// Handles an option that this version knows under two names, or also as a feature gate. If the spec declares the newer
+/// form, it replaces the older one, because etcd exits if both are set.
 fn under_its_new_name(place: usize, setting: &Setting, question: &Question<'_>, gates: &mut Vec<Gate>) -> Option<Fate> {
     let flag = question.knowledge.flag(&setting.name).filter(|_| setting.effective)?;
     match flag.replacement.as_ref()? {
@@ -164,14 +165,15 @@ fn is_known(name: &str, question: &Question<'_>) -> bool {
     question.knowledge.has_flag(name, question.to)
 }
 
-/// With the value that the spec declares, where it declares one.
+/// Returns the option with the value that the spec declares, if any.
 fn as_wanted(name: String, value: String, question: &Question<'_>) -> (String, String) {
     let value =
         (question.declared)(&name).map_or_else(|| value.clone(), |declared| as_declared(&name, &value, declared));
     (name, value)
 }
 
-/// What a member has for an option, also under the name that it had before, or has since; of `feature-gates` only by this name.
+/// Returns a member's value for an option, also under its earlier or later name. `feature-gates` is only found under
+/// its own name.
 #[must_use]
 pub fn live<'f>(facts: &'f MemberFacts, name: &str, knowledge: &Knowledge) -> Option<&'f str> {
     let is_older = |flag: &&Flag| matches!(&flag.replacement, Some(Replacement::Renamed { to }) if to == name);
@@ -180,7 +182,7 @@ pub fn live<'f>(facts: &'f MemberFacts, name: &str, knowledge: &Knowledge) -> Op
     own.or_else(|| newer(facts, name, knowledge).map(|(_, value)| value))
 }
 
-/// What has taken the place of an option that a member does not have: the name of the new one, or of its gate, and the value.
+/// Returns the name and value of the option or feature gate that replaces an option that the member does not set.
 fn newer<'f>(facts: &'f MemberFacts, name: &str, knowledge: &Knowledge) -> Option<(String, &'f str)> {
     match knowledge.flag(name)?.replacement.as_ref()? {
         Replacement::Renamed { to } => Some((to.clone(), facts.option(to)?.value.as_str())),
@@ -192,8 +194,8 @@ fn newer<'f>(facts: &'f MemberFacts, name: &str, knowledge: &Knowledge) -> Optio
     }
 }
 
-/// The options that a spec declares, by the names that a member has them under where a version knows both: together they would end the
-/// server.
+/// Returns the declared options under the names that the member uses, where a version knows both names. etcd exits if
+/// both are set.
 pub fn by_live_names(
     declared: &BTreeMap<String, String>,
     facts: &MemberFacts,
@@ -222,7 +224,8 @@ pub fn by_live_names(
     all
 }
 
-/// What an older version has in the place of an option that is still to come, part by part; `None`: it has nothing for that.
+/// Returns an older version's equivalents of an option that it does not have yet, one for each part. `None` means that
+/// a part has no equivalent.
 pub fn older_form(name: &str, value: &str, to: &Version, knowledge: &Knowledge) -> Vec<Option<(String, String)>> {
     let is_known = |flag: &&Flag| !matches!(knowledge.flag_state(&flag.name, to), FlagState::Absent { .. });
     let known = || knowledge.flags().iter().filter(is_known);
@@ -238,13 +241,13 @@ pub fn older_form(name: &str, value: &str, to: &Version, knowledge: &Knowledge) 
     gates(value).map(of_gate).collect()
 }
 
-/// The names and values of `feature-gates`: `A=true,B=false`.
+/// Parses the names and values of `feature-gates`: `A=true,B=false`.
 pub fn gates(value: &str) -> impl Iterator<Item = (&str, &str)> {
     value.split(',').filter_map(|pair| pair.split_once('=')).map(|(name, value)| (name.trim(), value.trim()))
 }
 
-/// What a value becomes where the spec declares one. Of `feature-gates` only the gates that are declared change: others may have taken
-/// the place of an option that somebody set.
+/// Returns the new value of an option that the spec declares. In `feature-gates`, only the declared gates change,
+/// because the others may replace options that the user set.
 fn as_declared(name: &str, live: &str, declared: &str) -> String {
     if name != FEATURE_GATES {
         return if is_same(live, declared) || live == without_secrets(declared) { live } else { declared }.to_owned();
@@ -262,18 +265,18 @@ fn as_declared(name: &str, live: &str, declared: &str) -> String {
     all.iter().map(|(gate, value)| format!("{gate}={value}")).collect::<Vec<_>>().join(",")
 }
 
-/// Whether two values say the same: a span of time can be written in many ways.
+/// Whether two values are equivalent. A duration can be written in many ways.
 pub fn is_same(one: &str, other: &str) -> bool {
     one == other || GoDuration::parse(one).is_some_and(|span| GoDuration::parse(other) == Some(span))
 }
 
-/// Whether an option is what the spec declares.
+/// Whether an option has the value that the spec declares.
 #[must_use]
 pub fn is_as_declared(name: &str, live: Option<&str>, declared: &str) -> bool {
     live.is_some_and(|live| as_declared(name, live, declared) == live)
 }
 
-/// A 0 that stood for something else stands for it under the new name too.
+/// Preserves the special meaning of a 0 under the option's new name.
 fn zero(setting: &Setting, to: &str, value: String, knowledge: &Knowledge) -> String {
     let meant = |name: &str| knowledge.flag(name).and_then(|flag| flag.zero_means.clone());
     match meant(&setting.name) {
@@ -282,7 +285,7 @@ fn zero(setting: &Setting, to: &str, value: String, knowledge: &Knowledge) -> St
     }
 }
 
-/// As Go and YAML read switches.
+/// Normalizes a boolean as Go and YAML read it.
 fn plain(value: &str, kind: Option<FlagKind>) -> String {
     if kind != Some(FlagKind::Bool) {
         return value.to_owned();
@@ -294,12 +297,14 @@ fn plain(value: &str, kind: Option<FlagKind>) -> String {
     }
 }
 
-/// All gates become one option: at the place of the one that is there, else of the first that becomes one.
+/// Merges all gates into one option, at the position of the existing `feature-gates` or otherwise of the first option
+/// that becomes a gate.
 fn merge_gates(settings: &[Setting], gates: &[Gate], question: &Question<'_>, fates: &mut [Fate]) {
     let Some(first) = gates.first() else { return };
     if let Some(other) = (question.elsewhere)(FEATURE_GATES) {
         for gate in gates {
-            fates[gate.place] = Fate::Unfit(format!("{FEATURE_GATES} is set {other} already, and is set in one place"));
+            fates[gate.place] =
+                Fate::Unfit(format!("{FEATURE_GATES} is already set {other}, and can only be set in one place"));
         }
         return;
     }
@@ -315,7 +320,7 @@ fn merge_gates(settings: &[Setting], gates: &[Gate], question: &Question<'_>, fa
             None => merged.push((gate.name.clone(), gate.value.clone())),
             Some((_, value)) if plain(value, Some(FlagKind::Bool)) == gate.value || is_declared(&gate.name) => {}
             Some((_, value)) => {
-                fates[gate.place] = Fate::Unfit(format!("{FEATURE_GATES} says {}={value} already", gate.name));
+                fates[gate.place] = Fate::Unfit(format!("{FEATURE_GATES} already sets {}={value}", gate.name));
             }
         }
     }
@@ -325,21 +330,21 @@ fn merge_gates(settings: &[Setting], gates: &[Gate], question: &Question<'_>, fa
     }
 }
 
-/// Whether what takes the place of an option can stand beside what is there; the same said twice is said once.
+/// Checks that an option's replacements do not conflict with other options, and drops duplicates.
 fn no_conflict(place: usize, settings: &[Setting], question: &Question<'_>, fates: &mut [Fate]) -> Result<(), String> {
     let Fate::Becomes(new) = fates[place].clone() else { return Ok(()) };
     let mut kept = Vec::new();
     for (name, value) in new {
         let state = question.knowledge.flag_state(&name, question.to);
         if matches!(state, FlagState::Absent { .. } | FlagState::Unknown) {
-            return Err(format!("{name}, which takes its place, is not known to {} either", question.to));
+            return Err(format!("its replacement {name} is not known to {} either", question.to));
         }
         let others = settings.iter().zip(fates.iter()).enumerate().filter(|(other, _)| *other != place);
         let set_beside: Vec<String> = others
             .filter(|(_, (setting, _))| setting.effective)
             .flat_map(|(other, (setting, fate))| match fate {
                 Fate::Stays | Fate::Unfit(_) if setting.name == name => vec![setting.value.clone()],
-                // Of two that become the same, the first stands for both.
+                // If two options get the same replacement, only the first is kept.
                 Fate::Becomes(others) if other < place => {
                     others.iter().filter(|(other, _)| *other == name).map(|(_, value)| value.clone()).collect()
                 }
@@ -348,10 +353,10 @@ fn no_conflict(place: usize, settings: &[Setting], question: &Question<'_>, fate
             .collect();
         let kind = question.knowledge.flag(&name).map(|flag| flag.kind);
         if let Some(other) = set_beside.iter().find(|other| plain(other, kind) != value) {
-            return Err(format!("{name} is set to \"{other}\" beside it"));
+            return Err(format!("{name} is also set, to \"{other}\""));
         }
         if let Some(other) = (question.elsewhere)(&name) {
-            return Err(format!("{name}, which takes its place, is set {other} already"));
+            return Err(format!("its replacement {name} is already set {other}"));
         }
         if set_beside.is_empty() {
             kept.push((name, value));

@@ -1,7 +1,8 @@
-//! Where quorate puts its drop-ins. A unit that belongs to a package is never edited, because the next update would overwrite it.
+//! Chooses the paths of quorate's drop-ins. A unit that belongs to a package is never edited, because the next update
+//! would overwrite it.
 //!
-//! `files` are the paths and texts of a unit and its drop-ins, in the order in which systemd reads them: the unit first, then the
-//! drop-ins by file name, whichever directory they are in.
+//! `files` are the paths and texts of a unit and its drop-ins, in the order in which systemd reads them: the unit
+//! first, then the drop-ins by file name, whichever directory they are in.
 
 const DIRECTORY: &str = "/etc/systemd/system";
 
@@ -19,12 +20,12 @@ pub fn file_name(path: &str) -> &str {
     path.rsplit('/').next().unwrap_or_default()
 }
 
-/// The path of the drop-in that replaces the `ExecStart` of `files[packaged]`.
+/// Returns the path of the drop-in that replaces the `ExecStart` of `files[packaged]`.
 pub fn for_command(files: &[(&str, &str)], packaged: usize) -> Result<String, String> {
     path(files, packaged, COMMAND)
 }
 
-/// The path of the drop-in that replaces the `Environment` of `files[packaged]`.
+/// Returns the path of the drop-in that replaces the `Environment` of `files[packaged]`.
 pub fn for_variables(files: &[(&str, &str)], packaged: usize) -> Result<String, String> {
     match packaged {
         0 => path(files, packaged, VARIABLES),
@@ -32,7 +33,7 @@ pub fn for_variables(files: &[(&str, &str)], packaged: usize) -> Result<String, 
     }
 }
 
-/// How many of the files systemd reads before a drop-in.
+/// Returns how many of the files systemd reads before a drop-in.
 pub fn read_before(files: &[(&str, &str)], drop_in: &str) -> usize {
     1 + files.iter().skip(1).filter(|(path, _)| file_name(path) < file_name(drop_in)).count()
 }

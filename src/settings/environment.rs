@@ -1,7 +1,7 @@
-//! Environment files of a unit (`EnvironmentFile=`): the variables in them, each with its line, and the file after some of them
-//! have become others. Comments, order and quotes stay.
+//! Reads and edits the variables in a unit's environment files (`EnvironmentFile=`). Comments, order and quotes are
+//! preserved.
 //!
-//! Only files that are written plainly are edited: one variable on a line of its own.
+//! Only simple files, with one variable per line, are edited.
 
 use std::collections::BTreeMap;
 
@@ -9,29 +9,30 @@ use crate::observe::environment_file::{Assignment, assignments};
 use crate::settings::unit::{self, Piece, is_safe};
 
 /// Why a file is not edited.
-const NOT_PLAIN: &str = "it is written in a way that quorate does not edit (one NAME=value on a line of its own)";
+const NOT_PLAIN: &str = "it uses a syntax that quorate does not edit (only one NAME=value per line is supported)";
 
 /// A variable, and where it is set.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Variable {
     pub name: String,
-    /// Without quotes.
+    /// The value, without quotes.
     pub value: String,
-    /// Its line, or among the variables of a unit its number. From 0.
+    /// Its line in a file, or its index among the variables of a unit, counted from 0.
     pub place: usize,
 }
 
-/// What is set in the place of variables, by theirs; nothing: the variable goes.
+/// The replacements for variables, keyed by position. An empty list removes the variable.
 pub type Changes = BTreeMap<usize, Vec<(String, String)>>;
 
 impl Variable {
-    /// The words that a unit makes of it on a command line. `None` if it has escapes, which versions of systemd read differently.
+    /// Returns the words that a unit splits the value into on a command line, or `None` if it has escapes, which
+    /// versions of systemd read differently.
     pub fn words(&self) -> Option<Vec<Piece>> {
         (!self.value.contains('\\')).then(|| unit::words(&self.value, 0))
     }
 }
 
-/// The variables of a file, in its order. `Err`: why it is not edited.
+/// Returns the variables of a file in order. The error explains why the file cannot be edited.
 pub fn variables(text: &str) -> Result<Vec<Variable>, String> {
     let found = assignments(text);
     let spans_lines = |assignment: &Assignment| text[assignment.at.clone()].contains('\n');
@@ -44,7 +45,7 @@ pub fn variables(text: &str) -> Result<Vec<Variable>, String> {
     Ok(found.into_iter().map(variable).collect())
 }
 
-/// The file with one more variable at its end.
+/// Appends a variable to the file.
 pub fn with_another(text: &str, name: &str, value: &str) -> Result<String, String> {
     let line_break = if text.is_empty() || text.ends_with('\n') { "" } else { "\n" };
     let text = format!("{text}{line_break}{name}={}\n", quoted(name, value)?);
@@ -52,7 +53,7 @@ pub fn with_another(text: &str, name: &str, value: &str) -> Result<String, Strin
     if is_set { Ok(text) } else { Err(NOT_PLAIN.to_owned()) }
 }
 
-/// The file after it. Where a variable goes, its line does.
+/// Returns the file with the changes applied. Removing a variable removes its line.
 pub fn edited(text: &str, changes: &Changes) -> Result<String, String> {
     let before = variables(text)?;
     let mut out: Vec<String> = Vec::new();
@@ -63,7 +64,7 @@ pub fn edited(text: &str, changes: &Changes) -> Result<String, String> {
             continue;
         };
         for (name, value) in new {
-            // What keeps its value keeps the way in which it is written, and what is beside it.
+            // If the value is unchanged, keep its quoting and the rest of the line.
             out.push(match *value == variable.value {
                 true => old.replacen(&variable.name, name, 1),
                 false => format!("{name}={}", quoted(name, value)?),
@@ -79,14 +80,14 @@ pub fn edited(text: &str, changes: &Changes) -> Result<String, String> {
     if is.eq(wanted) { Ok(text) } else { Err(NOT_PLAIN.to_owned()) }
 }
 
-/// A value or an assignment of the variable `name`, in quotes if it needs them. `Err`: why it is not written at all.
+/// Quotes a value or an assignment of the variable `name`, if needed. The error explains why it cannot be written.
 pub fn quoted(name: &str, text: &str) -> Result<String, String> {
     if is_safe(text) {
         return Ok(text.to_owned());
     }
     let quote = if text.contains('"') { '\'' } else { '"' };
     if text.contains(quote) || !is_safe(&text.replace([' ', '"', '\''], "")) {
-        return Err(format!("the value of {name} holds characters that quorate does not write"));
+        return Err(format!("the value of {name} contains characters that quorate does not write"));
     }
     Ok(format!("{quote}{text}{quote}"))
 }

@@ -1,24 +1,25 @@
-//! Options that a unit makes of variables which etcd reads by itself: `--name=${ETCD_NAME}`, behind a shell in the package of
-//! RHEL 7. An option that is set in two places ends newer versions. The variable is what people edit, so the argument goes.
+//! Handles options that a unit builds from variables that etcd also reads itself, such as `--name=${ETCD_NAME}` behind
+//! a shell in the RHEL 7 package. Newer versions exit if an option is set in both ways. Users edit the variable, so the
+//! argument is removed.
 
 use std::collections::BTreeSet;
 
 use crate::settings::command_line::Word;
 use crate::settings::unit::{Command, changed, plain};
 
-/// The variable that etcd reads an option from.
+/// Returns the variable that etcd reads an option from.
 pub fn variable(option: &str) -> String {
     format!("ETCD_{}", option.replace('-', "_").to_uppercase())
 }
 
-/// A command after some of its arguments have gone.
+/// A unit file from whose command some arguments were removed.
 pub struct Without {
     pub path: String,
     pub text: String,
     pub options: BTreeSet<String>,
 }
 
-/// Removes the arguments that repeat their own variables, for the options that are `selected`. `None`: there are none.
+/// Removes the arguments that repeat their own variables, for the `selected` options. Returns `None` if there are none.
 pub fn without(
     files: &[(&str, &str)],
     command: &Command,
@@ -45,7 +46,7 @@ pub fn without(
     Ok(Some(Without { path, text, options }))
 }
 
-/// Whether something of the command is made of a variable.
+/// Whether the command refers to a variable.
 pub fn uses(command: &Command, name: &str) -> bool {
     let goes_on = |rest: &str| rest.starts_with(|next: char| next.is_ascii_alphanumeric() || next == '_');
     let is_in = |text: &str| {

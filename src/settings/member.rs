@@ -1,4 +1,5 @@
-//! A whole member: which of its options another version does not know, and its files without them.
+//! Rewrites a whole member: finds the options that another version does not accept, and edits its files to replace
+//! them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,20 +15,20 @@ use crate::settings::{command_line, config_file, drop_in, environment, unit, uni
 use crate::units::Version;
 
 const NOT_READ: &str =
-    "it is set in a file that quorate does not read whole (it holds a secret, or variables of something else)";
+    "it is set in a file that quorate does not read in full (the file contains a secret, or unrelated variables)";
 
-/// What a member's settings become.
+/// The result of rewriting a member's settings.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Rewrite {
-    /// `None`: no file is changed.
+    /// `None` if no file changes.
     pub change: Option<SettingsChange>,
-    /// The facts of the member with them.
+    /// The member's facts after the rewrite.
     pub after: MemberFacts,
-    /// Options that stay, though the version does not know them.
+    /// Options that remain although the version does not accept them.
     pub unfit: Vec<Unfit>,
 }
 
-/// An option that is not rewritten, and why.
+/// An option that cannot be rewritten, and why.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Unfit {
     pub option: String,
@@ -35,17 +36,17 @@ pub struct Unfit {
     pub why: String,
 }
 
-/// Options that have to be there, with their values.
+/// Options that must be set, with their values.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Wanted {
-    /// One that is there already, whatever its value, is somebody's, and stays.
+    /// Added only if missing. An existing value is the user's choice, and is kept.
     pub set: BTreeMap<String, String>,
-    /// One that is there gets this value.
+    /// Added if missing. An existing value is overwritten.
     pub declared: BTreeMap<String, String>,
 }
 
-/// From what a member is started with next to what `to` accepts. `runs`: its version today; what that does not know either
-/// has no effect where it stands in a file.
+/// Rewrites the settings of a member's next start into ones that `to` accepts. `runs` is its current version: an option
+/// in a file that this version does not know either has no effect.
 pub fn rewrite(
     facts: &MemberFacts,
     (runs, to): (Option<&Version>, &Version),
@@ -68,11 +69,12 @@ pub fn rewrite(
     work.free_variables();
     let mut args = work.arguments();
     let mut entries = work.config_file(runs);
-    // First: what is added to the arguments would keep what is in the environment from becoming it.
+    // Rewrite the environment first, because a newly added argument would stop a variable from being rewritten into
+    // that option.
     let mut environment = work.environment(runs, &args);
     let in_file = |entries: &Option<Vec<_>>| Some(yaml::options(entries.as_ref()?, Some(to), knowledge));
     for (name, value) in wanted.set.iter().chain(&declared) {
-        // What has taken the place of another option counts as well.
+        // A replacement of another option also counts as set.
         let is_argument = command_line::settings(&args, false, knowledge).iter().any(|setting| setting.name == *name);
         let is_variable = environment.iter().any(|(set, value)| *set == variable(name) && !value.is_empty());
         let is_set = match in_file(&entries) {
@@ -93,21 +95,21 @@ pub fn rewrite(
     Rewrite { change: Some(change), after, unfit }
 }
 
-/// A word of a command line.
+/// A word of a command line, and its origin.
 struct Visible {
     piece: unit::Piece,
     place: Place,
 }
 
-/// Where it stands.
+/// Where a word is written.
 enum Place {
-    /// Among the words of the unit.
+    /// At this index among the words of the unit's command.
     Unit(usize),
     /// In the value of the variable with this name.
     Variable(String),
 }
 
-/// By the name of a variable, the assignments that replace it.
+/// The assignments that replace each variable, keyed by its name.
 type Replacements = BTreeMap<String, Vec<(String, String)>>;
 
 struct Work<'a> {
@@ -115,14 +117,14 @@ struct Work<'a> {
     to: &'a Version,
     declared: &'a BTreeMap<String, String>,
     knowledge: &'a Knowledge,
-    /// The member's files as they are by now; those that are new stand behind the others.
+    /// The member's files with the edits so far. New files come last.
     texts: Vec<SettingsFile>,
-    /// By their place among them.
+    /// Keyed by index into `texts`.
     edits: BTreeMap<usize, FileEdit>,
     unfit: Vec<Unfit>,
-    /// The arguments by now.
+    /// The arguments with the edits so far.
     words: Vec<String>,
-    /// Options that were arguments made of their own variables, and are those alone by now.
+    /// Options whose argument only repeated their variable and was removed, so that only the variable sets them now.
     freed: BTreeSet<String>,
 }
 
@@ -132,7 +134,7 @@ impl Work<'_> {
         let units = self.of_kind(SettingsKind::Unit);
         let texts = self.paths_and_texts(&units);
         let Ok(command) = unit::find(&texts) else { return };
-        // Where it cannot be edited, the variables are refused for being used by it.
+        // If the command cannot be edited, the variables that it uses are refused later.
         let (settings, fates) = self.decide_arguments();
         let changes = |name: &str| {
             self.variable(&variable(name)).is_some()
@@ -150,7 +152,7 @@ impl Work<'_> {
         self.freed = without.options;
     }
 
-    /// Whether an option is an argument and a variable. With a config file neither counts.
+    /// Whether an option is set both as an argument and as a variable. With a config file, neither has any effect.
     fn is_twice(&self, name: &str) -> bool {
         let is_hidden = |option: &OptionFact| {
             option.name == name && option.source == OptionSource::Environment && !option.effective
@@ -160,32 +162,32 @@ impl Work<'_> {
             && command_line::settings(&self.words, false, self.knowledge).iter().any(|setting| setting.name == name)
     }
 
-    /// Why a variable is not changed, where the command of the unit is made of it, or a script may be.
+    /// Returns why a variable cannot be changed, if the unit's command uses it or a script might.
     fn is_used(&self, variable: &str, is_twice: bool) -> Option<String> {
         let command = unit::find(&self.paths_and_texts(&self.of_kind(SettingsKind::Unit))).ok()?;
         let by_script = is_twice && !command.is_etcd();
         (by_script || from_variables::uses(&command, variable))
-            .then(|| format!("what the unit starts makes an argument of {variable}"))
+            .then(|| format!("the unit's command builds an argument from {variable}"))
     }
 
-    /// The options among the arguments, and what becomes of each.
+    /// Returns the options in the arguments, and the decision for each.
     fn decide_arguments(&self) -> (Vec<Setting>, Vec<Fate>) {
         let settings = command_line::settings(&self.words, self.facts.config_file.is_some(), self.knowledge);
         let declared = self.declared;
-        // The server exits on an argument that it does not know, whether it has an effect or not.
+        // etcd exits on an unknown argument, whether or not it would have an effect.
         let question = Question {
             knowledge: self.knowledge,
             to: self.to,
             declared: &|name| declared.get(name).map(String::as_str),
             ignored_today: &|_| false,
-            // A variable that an argument already hides is no obstacle: it stays hidden, or is removed.
+            // A variable that an argument already overrides does not conflict: it stays overridden, or is removed.
             elsewhere: &|name| self.in_environment(name).filter(|_| settings.iter().all(|set| set.name != name)),
         };
         let fates = decide(&settings, &question);
         (settings, fates)
     }
 
-    /// The command line after it.
+    /// Rewrites the arguments and returns the new command line.
     fn arguments(&mut self) -> Vec<String> {
         let words = &self.words.clone();
         let (settings, fates) = self.decide_arguments();
@@ -208,8 +210,9 @@ impl Work<'_> {
         }
     }
 
-    /// Adds an option as a variable where that is the right place, and returns whether it was. That is so if the variable exists
-    /// and is empty, because an argument would conflict with it; and behind a shell, where options are kept in an environment file.
+    /// Adds an option as a variable if that is the right place, and returns whether it is. It is if the variable exists
+    /// and is empty, because an argument would conflict with it. It also is behind a shell, where options are kept in
+    /// an environment file.
     fn add_as_variable(&mut self, option: &str, value: &str, environment: &mut Vec<(String, String)>) -> bool {
         if self.facts.config_file.is_some() {
             return false;
@@ -235,7 +238,8 @@ impl Work<'_> {
         is_added
     }
 
-    /// One more option: in the config file where there is one, for that hides all else; else among the arguments.
+    /// Adds an option to the config file if there is one, because that overrides everything else. Otherwise adds it to
+    /// the arguments.
     fn add(&mut self, name: &str, value: &str, args: &mut Vec<String>, entries: &mut Option<Vec<yaml::Entry>>) {
         let word = format!("--{name}={value}");
         let done = if let Some(place) = self.of_kind(SettingsKind::ConfigFile).first().copied() {
@@ -243,7 +247,7 @@ impl Work<'_> {
             text.and_then(|text| self.commit(place, text))
                 .map(|()| *entries = yaml::parse(&self.texts[place].text).ok())
         } else if let Some(path) = &self.facts.config_file {
-            Err(format!("{path}, beside which no argument counts, is not read whole (it holds a secret?)"))
+            Err(format!("{path} overrides all arguments, but was not read in full (it may contain a secret)"))
         } else if let [place] = self.of_kind(SettingsKind::Arguments)[..] {
             let text = &self.texts[place].text;
             let text = format!("{text}{}{word}\n", if text.is_empty() || text.ends_with('\n') { "" } else { "\n" });
@@ -263,7 +267,7 @@ impl Work<'_> {
         self.commit_path(path, text)
     }
 
-    /// The same, where the file may be a new one.
+    /// Like [`Self::commit`], but by path, so the file may be new.
     fn commit_path(&mut self, path: String, text: String) -> Result<(), String> {
         let place = self.texts.iter().position(|file| file.path == path).unwrap_or_else(|| {
             self.texts.push(SettingsFile { path, kind: SettingsKind::Unit, text: String::new() });
@@ -272,7 +276,7 @@ impl Work<'_> {
         self.commit(place, text)
     }
 
-    /// A file has become another.
+    /// Records a file's new text.
     fn commit(&mut self, place: usize, text: String) -> Result<(), String> {
         if self.edits.len() >= MOST_FILES && !self.edits.contains_key(&place) {
             return Err(format!("more than {MOST_FILES} files would change"));
@@ -288,7 +292,8 @@ impl Work<'_> {
         places.iter().map(|&place| (self.texts[place].path.as_str(), self.texts[place].text.as_str())).collect()
     }
 
-    /// In the order in which they are read. Drop-ins, new ones included, follow their unit in the order of their names.
+    /// Returns the indexes of the files of one kind, in the order in which they are read. Drop-ins, including new ones,
+    /// follow their unit, sorted by name.
     fn of_kind(&self, kind: SettingsKind) -> Vec<usize> {
         let mut places: Vec<usize> = (0..self.texts.len()).filter(|&place| self.texts[place].kind == kind).collect();
         if let (SettingsKind::Unit, [_, drop_ins @ ..]) = (kind, &mut places[..]) {
@@ -297,7 +302,7 @@ impl Work<'_> {
         places
     }
 
-    /// The files that the arguments stand in, changed.
+    /// Edits the files that contain the arguments.
     fn edit_command(&mut self, settings: &[Setting], fates: &[Fate]) -> Result<(), String> {
         if let [place] = self.of_kind(SettingsKind::Arguments)[..] {
             let file = &self.texts[place];
@@ -308,15 +313,13 @@ impl Work<'_> {
             let end = if file.text.ends_with('\n') && !after.is_empty() { "\n" } else { "" };
             let text = format!("{}{end}", after.join("\n"));
             if text.contains('\r') || words.iter().any(String::is_empty) {
-                return Err(format!("{} holds empty lines or carriage returns", file.path));
+                return Err(format!("{} contains empty lines or carriage returns", file.path));
             }
             return self.commit(place, text);
         }
         let units = self.of_kind(SettingsKind::Unit);
         if units.is_empty() {
-            return Err(
-                "the file that they are set in is not known (a script around etcd?), or holds secrets".to_owned()
-            );
+            return Err("the file that sets them is unknown (a script may wrap etcd) or contains secrets".to_owned());
         }
         let texts = self.paths_and_texts(&units);
         let command = unit::find(&texts)?;
@@ -349,7 +352,7 @@ impl Work<'_> {
         self.replace_variables(&changed_variables.into_iter().map(replacement).collect())
     }
 
-    /// The words of the command, those of its variables among them, as far as they are what they seem.
+    /// Returns the words of the command, including those in its variables where these can be expanded reliably.
     fn words(&self, command: &unit::Command) -> Result<Vec<Visible>, String> {
         let mut visible = Vec::new();
         for (place, piece) in command.words.iter().enumerate() {
@@ -357,7 +360,7 @@ impl Work<'_> {
                 visible.push(Visible { piece: piece.clone(), place: Place::Unit(place) });
                 continue;
             };
-            // One that stands there twice would have to change for both.
+            // A variable that occurs twice cannot be changed for only one of its uses.
             let is_alone = command.words.iter().filter(|other| other.variable() == Some(name)).count() == 1;
             let found = self.variable(name).filter(|_| is_alone);
             if let Some(words) = found.and_then(|(_, variable)| variable.words()) {
@@ -369,18 +372,19 @@ impl Work<'_> {
             let takes_next = before.filter(|word| word.starts_with('-') && !word.contains('='));
             let is_gone = |name: &str| matches!(self.knowledge.flag_state(name, self.to), FlagState::Absent { .. });
             if takes_next.is_some_and(|option| is_gone(option.trim_start_matches('-'))) {
-                return Err(format!("its value is that of the variable {}", piece.raw));
+                return Err(format!("its value comes from the variable {}", piece.raw));
             }
         }
         Ok(visible)
     }
 
-    /// Where a variable is set: the last one counts.
+    /// Returns the last assignment of a variable, which is the effective one.
     fn variable(&self, name: &str) -> Option<(usize, Variable)> {
         self.variables().into_iter().rfind(|(_, variable)| variable.name == name)
     }
 
-    /// All that are set, with their files, in the order in which systemd takes them: environment files after the unit itself.
+    /// Returns all assignments with their files, in the order in which systemd applies them: the unit first, then the
+    /// environment files.
     fn variables(&self) -> Vec<(usize, Variable)> {
         let units = self.of_kind(SettingsKind::Unit);
         let by_unit = unit_variables::variables(&self.paths_and_texts(&units));
@@ -392,7 +396,7 @@ impl Work<'_> {
         all
     }
 
-    /// Replaces variables in the files that set them: all, or none.
+    /// Replaces variables in the files that set them, either all or none.
     fn replace_variables(&mut self, replacements: &Replacements) -> Result<(), String> {
         let before = (self.texts.clone(), self.edits.clone());
         self.edit_variables(replacements).inspect_err(|_| (self.texts, self.edits) = before)
@@ -418,7 +422,8 @@ impl Work<'_> {
         Ok(())
     }
 
-    /// The last assignment of a variable is replaced. If that removes the variable, the earlier ones go too: they would take effect.
+    /// Replaces the last assignment of each variable. If that removes the variable, the earlier assignments are removed
+    /// too, because they would take effect.
     fn changes_by_file(&self, replacements: &Replacements) -> Result<BTreeMap<usize, Changes>, String> {
         let all = self.variables();
         let mut changes: BTreeMap<usize, Changes> = BTreeMap::new();
@@ -433,8 +438,7 @@ impl Work<'_> {
         Ok(changes)
     }
 
-    /// What becomes of the options among other words that should be the same command line: by name, each as often as it is
-    /// set.
+    /// Maps the decisions onto another spelling of the same command line, matching options by name and occurrence.
     fn by_name(&self, words: &[String], settings: &[Setting], fates: &[Fate]) -> Result<Vec<Fate>, String> {
         let there = command_line::settings(words, false, self.knowledge);
         for (setting, fate) in settings.iter().zip(fates) {
@@ -448,9 +452,9 @@ impl Work<'_> {
             let written = &there[place];
             let mut same = settings.iter().zip(fates).filter(|(setting, _)| setting.name == written.name);
             match same.nth(nth(place)) {
-                // Behind a shell such a variable may be several arguments.
+                // Behind a shell, such a variable may expand to several arguments.
                 Some((live, Fate::Becomes(_))) if written.value.contains('$') && live.value.contains(" -") => {
-                    Err(format!("the variable in the value of {} holds other options", live.name))
+                    Err(format!("the variable in the value of {} contains other options", live.name))
                 }
                 // A renamed option keeps the variable or specifier that its value is written with.
                 Some((live, Fate::Becomes(new))) if matches!(&new[..], [(_, value)] if *value == live.value) => {
@@ -462,7 +466,7 @@ impl Work<'_> {
         (0..there.len()).map(fate_of).collect()
     }
 
-    /// The entries of the config file after it, where there is one.
+    /// Rewrites the config file, if there is one, and returns its new entries.
     fn config_file(&mut self, runs: Option<&Version>) -> Option<Vec<yaml::Entry>> {
         let place = self.texts.iter().position(|file| file.kind == SettingsKind::ConfigFile)?;
         let before = yaml::parse(&self.texts[place].text).ok()?;
@@ -473,7 +477,7 @@ impl Work<'_> {
             to: self.to,
             declared: &|name| declared.get(name).map(String::as_str),
             ignored_today: &|name| self.is_ignored_today(name, runs),
-            // A config file hides everything else.
+            // A config file overrides everything else.
             elsewhere: &|_| None,
         };
         let mut fates = decide(&settings, &question);
@@ -501,14 +505,15 @@ impl Work<'_> {
         }
     }
 
-    /// The variables after it. Those of environment files and of units are rewritten there; of others it is told why not.
+    /// Rewrites the variables in environment files and units, and returns the new environment. For any other variable,
+    /// records why it cannot be rewritten.
     fn environment(&mut self, runs: Option<&Version>, args: &[String]) -> Vec<(String, String)> {
         let all = self.facts.options.iter().filter(|option| option.source == OptionSource::Environment);
         let mut after: Vec<(String, String)> =
             all.clone().map(|option| (variable(&option.name), option.value.clone())).collect();
         let (effective, hidden): (Vec<&OptionFact>, Vec<_>) =
             all.partition(|option| option.effective || self.freed.contains(&option.name));
-        // One with another value is not what the member has: a file that is not read whole sets it again.
+        // If the value differs from the member's, a file that was not read in full sets the variable again.
         let is_it = |option: &OptionFact, set: &Variable| set.value == option.value || set.value.contains('%');
         let place = |option: &&OptionFact| {
             self.variable(&variable(&option.name)).filter(|(_, variable)| is_it(option, variable))
@@ -529,7 +534,7 @@ impl Work<'_> {
             },
         };
         let mut fates = decide(&settings, &question);
-        // An argument hides a variable; from 3.4 on the server exits on the two.
+        // An argument overrides a variable, but since 3.4 etcd exits if both are set.
         let is_twice = |option: &&OptionFact| {
             self.in_one_place_only() && as_argument.iter().any(|setting| setting.name == option.name)
         };
@@ -557,7 +562,7 @@ impl Work<'_> {
         after
     }
 
-    /// If the files cannot be edited, every variable that would change is unfit.
+    /// If the files cannot be edited, marks every variable that would change as not rewritable.
     fn edit_environment(&mut self, settings: &[Setting], fates: &mut [Fate]) {
         let replacement = |(setting, fate): (&Setting, &Fate)| {
             let Fate::Becomes(new) = fate else { return None };
@@ -577,7 +582,8 @@ impl Work<'_> {
         }
     }
 
-    /// Whether the version exits where an option is both an argument and a variable. With a config file neither counts.
+    /// Whether the version exits if an option is set both as an argument and as a variable. With a config file, neither
+    /// has any effect.
     fn in_one_place_only(&self) -> bool {
         let is_it = |rule: &ConfigRule| matches!(rule.rule, ConfigRuleKind::SetInOnePlace {});
         self.facts.config_file.is_none() && self.knowledge.config_rules(self.to).any(is_it)

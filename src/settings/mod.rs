@@ -1,11 +1,12 @@
-//! Settings: what of a member's options another version does not accept, and the exact change of the very file in which
-//! each is set: minimal, all else kept byte by byte.
+//! Finds the options of a member that another version does not accept, and computes a minimal edit of the file that
+//! sets each one. Everything else is preserved byte for byte.
 //!
-//! In: what was seen of a member (options with their sources, its files), a version, and knowledge of the options. Out: the
-//! changed files with the options that they then come to, and for each option that cannot be rewritten the reason. Pure.
+//! The inputs are the observed member (its options with their sources, and its files), a version, and knowledge of the
+//! options. The outputs are the changed files with the resulting options, and a reason for each option that cannot be
+//! rewritten. All functions are pure.
 //!
-//! This room never touches a host, never decides whether a rewrite is allowed, and knows no option by name: what takes an
-//! option's place is data. What is edited is read again, and given out only where it says exactly what it should.
+//! This module never touches a host, never decides whether a rewrite is allowed, and knows no option by name:
+//! replacements are data. Each edited file is parsed again, and returned only if it has exactly the intended options.
 
 mod command_line;
 mod config_file;

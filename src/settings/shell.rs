@@ -1,11 +1,11 @@
-//! The command inside `ExecStart=/bin/bash -c "GOMAXPROCS=$(nproc) /usr/bin/etcd …"`, so that its words can be edited like those of
-//! any other `ExecStart`.
+//! Extracts the command inside `ExecStart=/bin/bash -c "GOMAXPROCS=$(nproc) /usr/bin/etcd …"`, so that its words can be
+//! edited like those of any other `ExecStart`.
 
 use crate::observe::systemd::{is_shell_prefix, shell_words, split_variable};
 use crate::settings::unit::Piece;
 
-/// The program and its arguments, with their places in the unit's file. `None` if `line` does not start a shell, or if the shell does
-/// more than set variables and run one program.
+/// Returns the program and its arguments, with their positions in the unit file. Returns `None` if `line` does not
+/// start a shell, or if the shell does more than set variables and run one program.
 pub fn command(line: &[Piece]) -> Option<Vec<Piece>> {
     let [shell, option, script] = line else { return None };
     if !matches!(shell.program_name().as_str(), "sh" | "bash" | "dash") || option.plain() != "-c" {
@@ -21,7 +21,8 @@ pub fn command(line: &[Piece]) -> Option<Vec<Piece>> {
     (words.first()?.plain().starts_with('/') && words.iter().all(is_plain)).then_some(words)
 }
 
-/// systemd removes the backslashes before quotes. An unquoted variable is written as systemd writes one that is split into words.
+/// Removes the backslashes before quotes, as systemd does. An unquoted variable is converted to systemd's notation for
+/// one that is split into words.
 fn as_seen_by_shell(word: &str) -> String {
     match split_variable(word) {
         Some(name) => format!("${name}"),

@@ -1,5 +1,5 @@
-//! Options on the command line of a unit: the one `ExecStart` that counts, in the unit's file or a drop-in, by the rules of
-//! systemd.unit(5) as far as they are needed to change single words of it and to leave everything else as it is.
+//! Edits options in a unit's effective `ExecStart`, in the unit file or a drop-in. It implements as much of
+//! systemd.unit(5) as is needed to change single words and preserve everything else.
 
 use std::ops::Range;
 
@@ -12,34 +12,34 @@ const NEEDS_QUOTES: &str = "the new value has characters that would need quotes"
 /// A word of a command line in a unit.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Piece {
-    /// With its quotes. Line continuations inside it are blanks, and behind a shell it is what the shell sees.
+    /// The text with its quotes. Line continuations inside it are blanks. Behind a shell, this is what the shell sees.
     pub raw: String,
     pub at: Range<usize>,
 }
 
-/// What a key of the section `Service` is given.
+/// One assignment to a key in the `Service` section.
 pub struct Directive {
-    /// Empty for one that takes back those before it.
+    /// Empty if the directive resets the earlier ones.
     pub words: Vec<Piece>,
-    /// All of its lines, without the last line break.
+    /// The range of all its lines, without the last line break.
     pub whole: Range<usize>,
 }
 
-/// The command of the one `ExecStart` that counts.
+/// The command of the effective `ExecStart`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Command {
-    /// Which of the files it is in.
+    /// The index of the file that contains it.
     pub file: usize,
     /// All words of `ExecStart`.
     pub line: Vec<Piece>,
-    /// The first of them or, where that is a shell that runs one plain command, the program of that command.
+    /// The first word or, if that is a shell that runs one simple command, the program of that command.
     program: Piece,
     /// The arguments of the program.
     pub words: Vec<Piece>,
 }
 
 impl Piece {
-    /// Without quotes, which may also stand around a part of it: `--name="m1"`.
+    /// Returns the word without quotes, which may also surround only a part of it: `--name="m1"`.
     pub fn plain(&self) -> String {
         let (mut out, mut quote, mut is_escaped) = (String::with_capacity(self.raw.len()), None, false);
         for character in self.raw.chars() {
@@ -51,29 +51,29 @@ impl Piece {
                 _ => out.push(character),
             }
         }
-        // One that nobody closes stands for itself.
+        // An unclosed quote is taken literally.
         if quote.is_none() { out } else { self.raw.clone() }
     }
 
-    /// The name of a variable that stands alone: systemd makes any number of words of it.
+    /// Returns the variable name if the word is just a variable, which systemd expands to any number of words.
     pub fn variable(&self) -> Option<&str> {
         self.raw.strip_prefix('$').filter(|name| !name.starts_with(['{', '$']))
     }
 
-    /// The file name of a program, without the prefixes of `ExecStart`.
+    /// Returns the file name of a program, without the `ExecStart` prefixes.
     pub fn program_name(&self) -> String {
         self.plain().trim_start_matches(['-', ':', '+', '!']).rsplit('/').next().unwrap_or_default().to_owned()
     }
 }
 
 impl Command {
-    /// `None` for an empty `ExecStart`.
+    /// Returns `None` for an empty `ExecStart`.
     fn new(file: usize, line: Vec<Piece>) -> Option<Self> {
         let mut words = shell::command(&line).unwrap_or_else(|| line.clone()).into_iter();
         Some(Self { file, program: words.next()?, words: words.collect(), line })
     }
 
-    /// Not a script around it.
+    /// Whether the program is etcd itself, and not a wrapper script.
     pub fn is_etcd(&self) -> bool {
         self.program.program_name().starts_with("etcd")
     }
@@ -83,30 +83,31 @@ impl Command {
     }
 }
 
-/// The file and its command: units in the order in which systemd reads them. `Err`: why there is none that can be edited.
+/// Finds the effective command in unit files, given in the order in which systemd reads them. The error explains why no
+/// command can be edited.
 pub fn find(files: &[(&str, &str)]) -> Result<Command, String> {
     let mut found = Vec::new();
     for (file, (_, text)) in files.iter().enumerate() {
         for Directive { words, .. } in directives(text, EXEC_START) {
             match Command::new(file, words) {
                 Some(command) => found.push(command),
-                // An empty ExecStart takes back those before it.
+                // An empty ExecStart resets the earlier ones.
                 None => found.clear(),
             }
         }
     }
     let [command] = <[_; 1]>::try_from(found)
-        .map_err(|found| format!("the unit has {} ExecStart lines that count, not one", found.len()))?;
+        .map_err(|found| format!("the unit has {} effective ExecStart lines instead of one", found.len()))?;
     if command.line[0].raw.trim_start_matches(['-', ':', '+', '!']).starts_with('@') {
         return Err("its ExecStart gives the program another name (@)".to_owned());
     }
     if command.line.iter().any(|word| word.raw == ";") {
-        return Err("its ExecStart holds several commands".to_owned());
+        return Err("its ExecStart contains several commands".to_owned());
     }
     Ok(command)
 }
 
-/// Each time that the section `Service` has this key, in order.
+/// Returns every assignment to this key in the `Service` section, in order.
 pub fn directives(text: &str, wanted: &str) -> Vec<Directive> {
     let mut found = Vec::new();
     let mut in_service = false;
@@ -142,7 +143,7 @@ pub fn directives(text: &str, wanted: &str) -> Vec<Directive> {
     found
 }
 
-/// Byte ranges of all lines, without their line breaks.
+/// Returns the byte ranges of all lines, without their line breaks.
 fn lines(text: &str) -> Vec<Range<usize>> {
     let mut at = 0;
     let line = |line: &str| {
@@ -153,7 +154,7 @@ fn lines(text: &str) -> Vec<Range<usize>> {
     text.split('\n').map(line).collect()
 }
 
-/// Continued lines as one. Backslashes, line breaks and comments between them become blanks, so that offsets stay valid.
+/// Joins continued lines. Backslashes, line breaks and comments between them become blanks, so that offsets stay valid.
 fn joined(text: &str, lines: &[Range<usize>]) -> String {
     let mut out = String::new();
     for line in lines {
@@ -163,7 +164,7 @@ fn joined(text: &str, lines: &[Range<usize>]) -> String {
     out
 }
 
-/// The words of a text that starts at `offset` in its file.
+/// Splits a text that starts at `offset` in its file into words.
 pub fn words(text: &str, offset: usize) -> Vec<Piece> {
     let piece = |at: Range<usize>| Piece { raw: text[at.clone()].to_owned(), at: offset + at.start..offset + at.end };
     let mut found = Vec::new();
@@ -194,17 +195,18 @@ pub fn words(text: &str, offset: usize) -> Vec<Piece> {
     found
 }
 
-/// The file in which the command counts after its words have become others, and its text: the one that it is in, or a drop-in.
+/// Applies the changes to the command, and returns the path and new text of the file that then defines it: the original
+/// file or a drop-in.
 pub fn changed(files: &[(&str, &str)], command: &Command, changes: &[Word]) -> Result<(String, String), String> {
     let (path, text, command) = editable(files, command)?;
     let text = edited(&text, &command, changes)?;
     Ok((path, text))
 }
 
-/// The same with one more word behind the program.
+/// Like [`changed`], but inserts one word after the program.
 pub fn with_another(files: &[(&str, &str)], command: &Command, word: &str) -> Result<(String, String), String> {
     if !command.is_etcd() {
-        return Err(format!("the unit starts {} around etcd", command.program.program_name()));
+        return Err(format!("the unit starts etcd through {}", command.program.program_name()));
     }
     if !is_safe(word) {
         return Err(NEEDS_QUOTES.to_owned());
@@ -215,7 +217,7 @@ pub fn with_another(files: &[(&str, &str)], command: &Command, word: &str) -> Re
     checked(text, &wanted).map(|text| (path, text))
 }
 
-/// Where the command can be changed: path, text, and the command there.
+/// Returns the path and text of the file in which the command can be edited, and the command in it.
 fn editable(files: &[(&str, &str)], command: &Command) -> Result<(String, String, Command), String> {
     let (path, text) = files[command.file];
     if !drop_in::is_packaged(path) {
@@ -231,7 +233,7 @@ fn editable(files: &[(&str, &str)], command: &Command) -> Result<(String, String
     Ok((drop_in, copy, command))
 }
 
-/// The file after its words have become others.
+/// Returns the file with the changes applied.
 fn edited(text: &str, command: &Command, changes: &[Word]) -> Result<String, String> {
     let mut out = text.to_owned();
     for (piece, change) in command.words.iter().zip(changes).rev() {
@@ -241,7 +243,7 @@ fn edited(text: &str, command: &Command, changes: &[Word]) -> Result<String, Str
                 out.replace_range(piece.at.clone(), &renamed(&text[piece.at.clone()], old, new))
             }
             Word::Becomes(new) if new.is_empty() => remove(&mut out, piece.at.clone()),
-            // One value would replace the different values of all instances of the unit.
+            // A literal value would replace the different values of all instances of the unit.
             Word::Becomes(_) if piece.raw.contains('%') => {
                 return Err(format!("{} is written with a specifier", piece.raw));
             }
@@ -252,24 +254,24 @@ fn edited(text: &str, command: &Command, changes: &[Word]) -> Result<String, Str
     checked(out, &super::command_line::applied(&plain(command), changes))
 }
 
-/// Given out only where some command in it has these words.
+/// Returns the text only if one of its commands has these words.
 fn checked(text: String, wanted: &[String]) -> Result<String, String> {
     let mut commands =
         directives(&text, EXEC_START).into_iter().filter_map(|directive| Command::new(0, directive.words));
     let is = commands.any(|command| plain(&command) == wanted);
-    if is { Ok(text) } else { Err("its ExecStart is written in a way that quorate does not edit".to_owned()) }
+    if is { Ok(text) } else { Err("its ExecStart uses a syntax that quorate does not edit".to_owned()) }
 }
 
 pub fn plain(command: &Command) -> Vec<String> {
     command.words.iter().map(Piece::plain).collect()
 }
 
-/// Whether a word means the same without quotes to every version of systemd, and to a shell.
+/// Whether a word needs no quotes in any version of systemd, or in a shell.
 pub fn is_safe(word: &str) -> bool {
     word.chars().all(|c| c.is_ascii_alphanumeric() || "-_.,:/=@+".contains(c))
 }
 
-/// A word with the space before it; and its line, where nothing else is on it.
+/// Removes a word with the space before it, and its line if nothing else is on it.
 pub fn remove(text: &mut String, word: Range<usize>) {
     let begin = text[..word.start].rfind('\n').map_or(0, |at| at + 1);
     let end = text[word.end..].find('\n').map_or(text.len(), |at| word.end + at);
@@ -282,7 +284,7 @@ pub fn remove(text: &mut String, word: Range<usize>) {
     } else if after.trim() == "\\" {
         text.replace_range(begin..end + 1, "");
     } else if after.trim().is_empty() {
-        // The last line of a command: the one before it does not go on any more.
+        // This is the command's last line, so remove the continuation from the previous line.
         let previous = text[..begin - 1].trim_end_matches(['\\', ' ', '\t']).len();
         text.replace_range(previous..end, "");
     } else {

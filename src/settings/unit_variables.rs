@@ -1,5 +1,5 @@
-//! Variables that a unit sets itself (`Environment=`), in its file or a drop-in, by the rules of systemd.exec(5): each with its place
-//! among those of its file, and the file after some of them have become others.
+//! Reads and edits the variables that a unit sets itself (`Environment=`), in its file or a drop-in, following
+//! systemd.exec(5). A variable is identified by its position in its file.
 
 use crate::observe::systemd::unquoted;
 use crate::settings::drop_in;
@@ -8,13 +8,14 @@ use crate::settings::unit::{Directive, Piece, directives, remove};
 
 const KEY: &str = "Environment";
 
-/// Those that count, each with its file: units in the order in which systemd reads them.
+/// Returns the effective assignments, each with the index of its file. `files` are in the order in which systemd reads
+/// them.
 pub fn variables(files: &[(&str, &str)]) -> Vec<(usize, Variable)> {
     let mut set = Vec::new();
     for (file, (_, text)) in files.iter().enumerate() {
         for (first, directive) in numbered(text) {
             if directive.words.is_empty() {
-                // An empty one takes back those before it.
+                // An empty directive resets the earlier ones.
                 set.clear();
             }
             set.extend(assigned(first, &directive).map(|variable| (file, variable)));
@@ -23,10 +24,11 @@ pub fn variables(files: &[(&str, &str)]) -> Vec<(usize, Variable)> {
     set
 }
 
-/// The path and text of a drop-in that takes over the variables of a packaged file, so that they can be edited.
+/// Returns the path and text of a drop-in that redeclares the variables of a packaged file, so that they can be edited.
 ///
-/// A drop-in cannot remove a single variable before systemd 235, and etcd rejects some variables even when they are empty. So this one
-/// resets the list and repeats it. It is read right after the packaged file: the administrator's later drop-ins keep their effect.
+/// Before systemd 235 a drop-in cannot remove a single variable, and etcd rejects some variables even when they are
+/// empty. So this drop-in resets the list and repeats it. It is read right after the packaged file, so the
+/// administrator's later drop-ins keep their effect.
 pub fn restated(files: &[(&str, &str)], packaged: usize) -> Result<(String, String), String> {
     let path = drop_in::for_variables(files, packaged)?;
     let mut lines = String::new();
@@ -42,13 +44,13 @@ pub fn restated(files: &[(&str, &str)], packaged: usize) -> Result<(String, Stri
     Ok((path, format!("# By quorate: replaces the {KEY} settings of {source}.\n[Service]\n{KEY}=\n{lines}")))
 }
 
-/// The file after it: by place, what is set instead; nothing: the variable goes.
+/// Returns the file with the changes applied.
 pub fn edited(text: &str, changes: &Changes) -> Result<String, String> {
     let mut out = text.to_owned();
     for (first, directive) in numbered(text).iter().rev() {
         let words = || directive.words.iter().zip(*first..first + directive.words.len());
         if !directive.words.is_empty() && words().all(|(_, place)| changes.get(&place).is_some_and(Vec::is_empty)) {
-            // Without words it would take back those before it.
+            // Remove the whole line, because an empty directive would reset the earlier ones.
             let line_break = usize::from(out[directive.whole.end..].starts_with('\n'));
             out.replace_range(directive.whole.start..directive.whole.end + line_break, "");
             continue;
@@ -68,11 +70,11 @@ pub fn edited(text: &str, changes: &Changes) -> Result<String, String> {
     if all(&out).into_iter().map(|variable| (variable.name, variable.value)).eq(wanted) {
         Ok(out)
     } else {
-        Err("its Environment is written in a way that quorate does not edit".to_owned())
+        Err("its Environment uses a syntax that quorate does not edit".to_owned())
     }
 }
 
-/// Each with the place of its first word.
+/// Returns each directive with the position of its first word.
 fn numbered(text: &str) -> Vec<(usize, Directive)> {
     let mut next = 0;
     let number = |directive: Directive| {
@@ -90,28 +92,28 @@ fn assigned(first: usize, directive: &Directive) -> impl Iterator<Item = Variabl
     })
 }
 
-/// Name and value. A word that assigns nothing is ignored by systemd; here it is one without a value, so that an edit which made
-/// such a word of something else is found.
+/// Parses a word into a name and a value. systemd ignores a word that is not an assignment. Here it gets an empty
+/// value, so that an edit that accidentally produces one is detected.
 fn read(word: &Piece) -> (String, String) {
     let text = unquoted(&word.raw);
     let (name, value) = text.split_once('=').unwrap_or((&text, ""));
     (name.to_owned(), value.to_owned())
 }
 
-/// Whether they count or not.
+/// Returns all variables, effective or not.
 fn all(text: &str) -> Vec<Variable> {
     numbered(text).iter().flat_map(|(first, directive)| assigned(*first, directive)).collect()
 }
 
-/// What stands in the place of a word.
+/// Returns the text that replaces a word.
 fn assignments(word: &Piece, new: &[(String, String)]) -> Result<String, String> {
-    // systemd puts something else in the place of these.
+    // systemd expands these characters.
     if word.raw.contains(['%', '\\']) {
         return Err(format!("{} is written with specifiers or escapes", word.raw));
     }
     let (old, value) = read(word);
     let written = |(name, new_value): &(String, String)| {
-        // What keeps its value keeps the way in which it is written.
+        // If the value is unchanged, keep its quoting.
         Ok(if *new_value == value {
             word.raw.replacen(&old, name, 1)
         } else {

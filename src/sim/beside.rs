@@ -1,5 +1,5 @@
-//! Beside: what lies beside a member's data directory while the data of the whole cluster is replaced, and the renames that
-//! the scripts do there (`runtime/scripts/lay-ready.sh`, `replace-data.sh`, `unmark-replacement.sh`).
+//! The files next to a member's data directory while the cluster's data is being replaced, and the renames that the
+//! host scripts perform there (`lay-ready.sh`, `replace-data.sh`, `unmark-replacement.sh`).
 
 use crate::plan::model::Replacement;
 use crate::runtime::Refusal;
@@ -8,22 +8,22 @@ use crate::sim::raft::Data;
 use crate::sim::render::DATA_DIR;
 use crate::sim::world::{MemberNo, Release, World};
 
-/// Names end in the id of the run that began it.
+/// The files next to one data directory. Their names end in the id of the run that started the replacement.
 #[derive(Debug, Clone, Default)]
 pub struct Beside {
     /// `DATA.quorate-replacing`.
     pub note: Option<Replacement>,
-    /// The member was started since that was written.
+    /// Whether the member was started after the marker file was written.
     pub ran_since: bool,
     /// `DATA.quorate-in-ID`.
     pub ready: Vec<(String, Data)>,
     /// `DATA.quorate-replaced-ID`.
     pub aside: Vec<(String, Data)>,
-    /// The replacement that what is in place comes from.
+    /// The id of the replacement that installed the current data.
     pub in_place: Option<String>,
 }
 
-/// The id of a run by its number, and back.
+/// Returns the id of a run from its number. [`run_number`] is the inverse.
 pub fn run_id(number: u32) -> String {
     format!("run-{number:04}")
 }
@@ -32,7 +32,7 @@ pub fn run_number(id: &str) -> u32 {
     id.rsplit('-').next().and_then(|number| number.parse().ok()).unwrap_or(0)
 }
 
-/// Where a rollback point is.
+/// Returns the path of a rollback point.
 pub fn point_path(releases: &[Release], point: &Point) -> String {
     format!("{DATA_DIR}.quorate-{}-v{}", run_id(point.run), releases[point.version].version)
 }
@@ -44,13 +44,13 @@ impl World {
         }
     }
 
-    /// The rollback point of a member at this path.
+    /// Returns the member's rollback point at this path.
     pub fn point_at(&self, no: MemberNo, path: &str) -> Option<&Point> {
         self.members[no].points.iter().find(|point| point_path(&self.releases, point) == path)
     }
 
-    /// A copy of a rollback point. One that lies there is kept; where it is in place already and was not run on since, none
-    /// is needed.
+    /// Stages a copy of a rollback point. Keeps an existing copy, and makes none if it is already installed and the
+    /// member has not run on it.
     pub fn lay_ready(&mut self, no: MemberNo, id: &str, point: &str) -> Result<(), Refusal> {
         let Some(mut data) = self.point_at(no, point).map(|point| point.data.clone()) else {
             return Err(Refusal::Missing);
@@ -59,7 +59,7 @@ impl World {
         self.lay(no, id, data)
     }
 
-    /// What was restored of a backup. Run again, it is restored again, unless it lies there.
+    /// Stages data that was restored from a backup, unless it is already staged.
     pub fn lay_restored(&mut self, no: MemberNo, id: &str, data: Data) -> Result<(), Refusal> {
         let full = self.disk_is_full(no);
         let ready = &mut self.members[no].beside.ready;
@@ -73,7 +73,7 @@ impl World {
         Ok(())
     }
 
-    /// Data that takes the place of a member's.
+    /// Stages replacement data for a member.
     fn lay(&mut self, no: MemberNo, id: &str, data: Data) -> Result<(), Refusal> {
         let full = self.disk_is_full(no);
         let member = &mut self.members[no];
@@ -93,7 +93,7 @@ impl World {
         Ok(())
     }
 
-    /// The first of the two renames. False where nothing is left to do.
+    /// Performs the first of the two renames. Returns false if the replacement is already done.
     pub fn move_aside(&mut self, no: MemberNo, id: &str) -> Result<bool, Refusal> {
         let member = &mut self.members[no];
         if member.beside.note.is_none() {
@@ -115,18 +115,18 @@ impl World {
             }
             self.members[no].beside.aside.push((id.to_owned(), data));
         } else if !was_moved {
-            // Nothing was there: an empty folder says so.
+            // There was no data. An empty directory records that.
             member.beside.aside.push((id.to_owned(), Data::fresh()));
         }
         self.members[no].beside.in_place = None;
         Ok(true)
     }
 
-    /// The second one.
+    /// Performs the second rename.
     pub fn move_in(&mut self, no: MemberNo, id: &str) -> Result<(), Refusal> {
         let member = &mut self.members[no];
         if member.has_data {
-            // Its host has started it in between, on nothing.
+            // The host started the member between the renames, on an empty directory.
             return Err(Refusal::Exists);
         }
         let Some(place) = member.beside.ready.iter().position(|(other, _)| other == id) else {
@@ -140,7 +140,7 @@ impl World {
         Ok(())
     }
 
-    /// What was never used, and the note.
+    /// Removes unused staged copies and the marker file.
     pub fn unmark(&mut self, no: MemberNo) {
         self.members[no].beside.ready.clear();
         self.members[no].beside.note = None;

@@ -1,4 +1,4 @@
-//! The cluster as those see it who use it: clients that write, the version that it has as a whole, leadership handed over.
+//! Cluster-level behavior: client writes, the cluster version, and leadership transfer.
 
 use crate::sim::member::Member;
 use crate::sim::raft::{Payload, VERSION_LOOK_EVERY};
@@ -6,11 +6,11 @@ use crate::sim::scenario::KNOWLEDGE;
 use crate::sim::world::{MemberNo, TICK, World};
 use crate::units::Minor;
 
-/// In ticks, how often a member looks whether its storage is of the cluster's version.
+/// The interval in ticks at which a member compares its storage version with the cluster version.
 const STORAGE_LOOK_EVERY: u64 = 40;
 
 impl World {
-    /// A client writes, through whoever leads.
+    /// Sends one client write to the leader.
     pub fn write(&mut self) {
         let Some(leader) = self.leader() else { return };
         if self.alarm.is_some() || !self.members[leader].serves() {
@@ -23,13 +23,13 @@ impl World {
         self.pending.push_back((data.log.len(), data.term));
     }
 
-    /// What the leader has committed is acknowledged.
+    /// Acknowledges the writes that the leader has committed.
     pub fn acknowledge(&mut self) {
         let Some(leader) = self.leader() else { return };
         let data = &self.members[leader].data;
         while let Some(&(index, term)) = self.pending.front() {
             if data.log.get(index - 1).is_none_or(|entry| entry.term != term) {
-                // Overwritten, or not there yet: whoever wrote it got no answer.
+                // The entry was overwritten or is not there yet, so the client got no response.
                 if data.term > term {
                     self.pending.pop_front();
                     continue;
@@ -45,7 +45,8 @@ impl World {
         }
     }
 
-    /// The leader moves the cluster version when every member of the list says its version: to the least of them.
+    /// Has the leader set the cluster version to the lowest member version, once every listed member reports its
+    /// version.
     pub fn watch_versions(&mut self) {
         let Some(leader) = self.leader() else { return };
         let now = self.now;
@@ -55,7 +56,7 @@ impl World {
         }
         node.next_version_look = now + VERSION_LOOK_EVERY;
         if self.added_voters + self.added_learners > 0 {
-            // Somebody that never started does not answer.
+            // A member that never started does not respond.
             return;
         }
         let mut least: Option<Minor> = None;
@@ -71,7 +72,7 @@ impl World {
         }
         let data = &mut self.members[leader].data;
         let live = data.last().cluster_version;
-        // Before 3.6 it follows a member down as well: one that was told to bear it.
+        // Before 3.6, the cluster version also follows a member down, if that member has the compatibility option.
         let follows_down = |minor: Minor| KNOWLEDGE.rung(minor, live).is_some_and(|rung| rung.borne_by().is_some());
         if let Some(minor) = least.filter(|minor| *minor > live || follows_down(*minor)) {
             data.append(data.term, Payload::ClusterVersion(minor));
@@ -79,8 +80,9 @@ impl World {
         }
     }
 
-    /// While a downgrade is enabled the cluster version goes to where it leads, and stays. The leader ends it when all members
-    /// run that minor; one that does not know the call looks at cluster versions, and so ends it early.
+    /// Moves the cluster version to the target of an enabled downgrade. The leader ends the downgrade when all members
+    /// run that minor version. A leader without the downgrade API compares cluster versions instead, and so ends it
+    /// early.
     fn go_down(&mut self, leader: MemberNo, to: Minor) {
         let knows = self.members[leader].runs().is_some_and(|release| self.releases[release].downgrade_api);
         let has_arrived = |member: &Member| match knows {
@@ -91,14 +93,14 @@ impl World {
         let data = &mut self.members[leader].data;
         if data.last().cluster_version != to {
             data.append(data.term, Payload::ClusterVersion(to));
-            self.tell(|_| format!("the cluster version goes down to {to}"));
+            self.tell(|_| format!("the cluster version drops to {to}"));
         } else if all_have {
             data.append(data.term, Payload::Downgrade(None));
-            self.tell(|_| format!("the downgrade to {to} is ended by the leader"));
+            self.tell(|_| format!("the leader ends the downgrade to {to}"));
         }
     }
 
-    /// Each member brings the version of its storage to the cluster version, in its own time.
+    /// Has each member move its storage version to the cluster version, on its own schedule.
     pub fn move_storage(&mut self) {
         let (now, releases) = (self.now / TICK, &self.releases);
         for (no, member) in self.members.iter_mut().enumerate().filter(|(_, member)| member.serves()) {
@@ -112,7 +114,8 @@ impl World {
         }
     }
 
-    /// `downgrade enable` (a minor) or `cancel`, through this member. False: it is refused.
+    /// Sends `downgrade enable` (with a minor version) or `downgrade cancel` through a member. Returns false if etcd
+    /// rejects it.
     pub fn tell_downgrade(&mut self, through: MemberNo, to: Option<Minor>) -> bool {
         let Some(leader) = self.leader().filter(|&leader| self.talk(leader, through)) else { return false };
         let (last, ladder) = (self.members[leader].data.last(), &self.ladder);
@@ -129,7 +132,8 @@ impl World {
         is_valid
     }
 
-    /// Leadership goes to a member that has all of the log; false where it cannot take over.
+    /// Transfers leadership. Returns false if the transferee cannot become leader, for example because its log is
+    /// behind.
     pub fn transfer_leadership(&mut self, to: MemberNo) -> bool {
         self.handing_over = true;
         let took = self.members[to].takes_part() && self.campaign(to);

@@ -1,4 +1,4 @@
-//! Commands: what a person says, and what the product's own planner makes of it.
+//! The commands that an operator runs, and what the real planner decides for them.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -12,11 +12,11 @@ use crate::runtime::Templates;
 use crate::sim::controller::{Applied, Command, Halt, Sim};
 use crate::sim::scenario::KNOWLEDGE;
 
-/// What the planner said.
+/// The planner's decision.
 pub(super) enum Decided {
     Plan(Box<Plan>),
     Nothing,
-    /// The cluster version has moved: whether all members have their rollback points.
+    /// The cluster version has changed. `points` is whether all members have their rollback points.
     Choices {
         points: bool,
     },
@@ -77,7 +77,7 @@ impl Sim {
         }
     }
 
-    /// `quorate rollback`; where that says that writes have to be lost, a person chooses the rollback points.
+    /// Runs `quorate rollback`, and chooses the rollback points if it reports that writes would be lost.
     pub(super) fn roll_back(&mut self) -> Result<Applied, Halt> {
         match self.say(Command::Rollback(By::Swap))? {
             Applied::Choices { points: true } => self.say(Command::Rollback(By::Points)),

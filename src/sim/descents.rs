@@ -1,5 +1,5 @@
-//! The life of a seed about a way down: a completed cluster, a lower version declared; faults, controllers that die, and a
-//! person who thinks better of it in the middle, and again.
+//! The downgrade trial. A lower version is declared for a fully upgraded cluster. Faults occur, controllers die, and
+//! the operator may reverse the declaration halfway, more than once.
 
 use crate::observe::settings::SettingsChange;
 use crate::sim::controller::{Applied, Halt, Sim};
@@ -7,7 +7,7 @@ use crate::sim::settings::will_bear;
 use crate::sim::world::{MemberNo, ReleaseNo, TICK, World};
 
 impl Sim {
-    /// Returns the rules that refused the way, where it was refused.
+    /// Runs a whole downgrade trial. Returns the rules that refused the downgrade, if any.
     pub(super) fn live_through_a_descent(&mut self) -> Vec<String> {
         let (lowest, highest) = (0, self.world.releases.len() - 1);
         self.declare(lowest);
@@ -42,7 +42,7 @@ impl Sim {
 }
 
 impl World {
-    /// A member that runs a newer release is about to be stopped for an older one: by now that comes up.
+    /// Checks that an older release will be able to start, just before a member is stopped to install it.
     pub fn check_step_down(&mut self, no: MemberNo, to: ReleaseNo, change: Option<&SettingsChange>) {
         let minor = self.releases[to].version.minor();
         let Some(runs) = self.members[no].runs().map(|release| self.releases[release].version.minor()) else { return };
@@ -52,9 +52,15 @@ impl World {
         let (name, storage) = (self.members[no].name.clone(), self.members[no].data.storage);
         let live = self.leader().map(|leader| self.members[leader].data.applied().cluster_version);
         if live.is_some_and(|live| live > minor && !will_bear(change, minor, live)) {
-            self.break_promise("down-in-order", format!("{name} is stopped for {minor}, and the cluster is above it"));
+            self.break_promise(
+                "down-in-order",
+                format!("{name} is stopped for {minor}, but the cluster version is higher"),
+            );
         } else if storage.is_some_and(|storage| storage > minor) {
-            self.break_promise("down-in-order", format!("{name} is stopped for {minor}, and its storage is above it"));
+            self.break_promise(
+                "down-in-order",
+                format!("{name} is stopped for {minor}, but its storage version is higher"),
+            );
         }
     }
 }

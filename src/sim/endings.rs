@@ -1,4 +1,5 @@
-//! What must be true when a controller says that it is done, that it cannot plan, or that a run is over.
+//! The invariants that must hold when a controller reports that it is done, that it cannot plan, or that a run has
+//! ended.
 
 use crate::journal::Ending;
 use crate::plan::model::{Action, Kind, Plan, Refusal, Replacement, ReplacementKind};
@@ -11,27 +12,27 @@ use crate::sim::truth::Truth;
 use crate::sim::world::{MemberNo, ReleaseNo, World};
 use crate::spec::model::OnFailure;
 
-/// Rules that refuse a way for what it is, whatever state the cluster is in.
+/// Rules that refuse an upgrade path whatever state the cluster is in.
 const OF_THE_WAY: [&str; 4] =
     ["restore-known", "quorum-without-member", "members-remembered-wrongly", "v2-backup-possible"];
 
 impl World {
-    /// A backup holds what was acknowledged up to its revision.
+    /// Checks that a backup contains what was acknowledged up to its revision.
     pub fn check_backup(&mut self, revision: u64, digest: u64) {
         let Some(leader) = self.leader() else { return };
         let truth = self.members[leader].data.digest_at(revision);
         if truth.is_some_and(|truth| truth != digest) && self.promises.broken.is_none() {
-            self.break_promise("backup-first", format!("the backup of revision {revision} holds other data"));
+            self.break_promise("backup-first", format!("the backup of revision {revision} has the wrong data"));
         }
     }
 
-    /// Whether the member would come up if its old binary were started.
+    /// Returns whether the member would start with its old binary.
     pub fn could_run(&self, no: MemberNo, old: ReleaseNo) -> bool {
         let minor = self.releases[old].version.minor();
         self.members[no].boots_at.is_none()
             && self.members[no].fate_of(old) == Fate::Well
             && !self.refuses_to_start(no, minor)
-            // What it does not know yet it learns when it is up.
+            // Once started, the member learns the leader's cluster version.
             && self.leader().is_none_or(|leader| self.members[leader].data.applied().cluster_version <= minor)
     }
 
@@ -42,10 +43,11 @@ impl World {
 }
 
 impl Sim {
-    /// "Nothing to do", and "done": all run this release, and the cluster version is its minor.
+    /// Checks a claim of "done" or "nothing to do": all members run this release, and the cluster version matches it.
     pub fn check_done(&mut self, said: &str, declared: ReleaseNo, truth: &Truth) {
         let minor = self.world.releases[declared].version.minor();
-        // On the way back no gate asks again for those that were put back before: somebody has changed one since.
+        // A rollback does not recheck members that it has already rolled back, so skip those that were changed
+        // externally.
         let goes_back = declared < self.world.declared;
         let by_hand = |no: usize| goes_back && self.world.promises.by_hand[no];
         let astray = (0..truth.members.len()).filter(|&no| !by_hand(no)).find(|&no| {
@@ -53,58 +55,58 @@ impl Sim {
             !member.serves || member.runs != Some(declared) || member.cluster_version != minor
         });
         if let Some(member) = astray.map(|no| &self.world.members[no]) {
-            let what = format!("{said}, and {} is not at {}", member.name, self.world.releases[declared].version);
+            let what = format!("{said}, but {} is not at {}", member.name, self.world.releases[declared].version);
             self.world.break_promise("done-is-done", what);
         }
     }
 
-    /// "Nothing to do", by what was asked for.
+    /// Checks a claim of "nothing to do" for the given command.
     pub fn check_nothing_to_do(&mut self, command: Command) {
         match command {
             Command::Apply => self.check_done("there is nothing to do", self.world.declared, &self.world.truth()),
-            // It is never done already: what is there is replaced.
+            // A restore always replaces the existing data, so it is never already done.
             Command::Restore(_) => {}
             Command::Rollback(_) => {
-                // Without a run that changed a member there is nothing to go back from.
+                // There is nothing to roll back unless a run changed a member.
                 let by_hand = self.world.promises.by_hand.contains(&true);
                 if !by_hand && self.past.last(&self.scenario.cluster.name).is_some() {
-                    self.check_done("there is nothing to go back from", 0, &self.world.truth());
+                    self.check_done("there is nothing to roll back", 0, &self.world.truth());
                 }
             }
         }
     }
 
-    /// While data is being replaced only what began that acts.
+    /// Checks that while data is being replaced, only the operation that started the replacement is planned.
     pub fn check_only_its_own(&mut self, plan: &Plan) {
         let finishes = |note: &Replacement| match note.kind {
             ReplacementKind::Rollback | ReplacementKind::Readd => plan.kind == Kind::Rollback,
             ReplacementKind::Restore => plan.kind == Kind::Restore,
         };
-        // A restore is begun anew where what was packed for it is on another machine.
+        // A restore starts from scratch if its packed data is on another machine.
         let is_same = |note: &Replacement| {
             note.kind == ReplacementKind::Restore || plan.replacement().is_none_or(|planned| planned.id == note.id)
         };
         let notes = self.world.members.iter().filter_map(|member| member.beside.note.as_ref());
         let other = notes.filter(|note| !finishes(note) || !is_same(note)).find_map(|note| note.id.clone());
         if let Some(id) = other {
-            let what = format!("the data of all members is being replaced ({id}), and this plan does something else");
+            let what = format!("the data of all members is being replaced ({id}), but this plan does something else");
             self.world.break_promise("only-its-own", what);
         }
     }
 
-    /// A member's step is said to be done: it serves.
+    /// Checks that a member is serving when its step is reported as done.
     pub fn check_member_done(&mut self, no: MemberNo, truth: &Truth) {
         if !truth.members[no].is_healthy {
-            let what = format!("the step of {} is done, and it does not serve", self.world.members[no].name);
+            let what = format!("the step of {} is done, but it is not serving", self.world.members[no].name);
             self.world.break_promise("step-done", what);
         }
     }
 
-    /// A run is over: no member that it stopped is down that could run.
+    /// Checks that a finished run has left no member down that it stopped and that could run.
     pub fn check_end(&mut self, plan: &Plan, hand: &InHand, ending: &Ending) {
         let failed = matches!(ending, Ending::Failed { .. });
         if hand.all_stopped && !failed {
-            let what = format!("all members were stopped, not all are back, and the run is over ({ending:?})");
+            let what = format!("the run ended ({ending:?}) after stopping all members, and not all are back");
             self.world.break_promise("left-down", what);
             return;
         }
@@ -113,9 +115,9 @@ impl Sim {
             let promises = &world.promises;
             let by_fault = promises.felled[no] || hand.finished[no];
             let seen = hand.seen.as_ref();
-            // It went after the look that ended the run.
+            // The member went down after the observation that ended the run.
             let by_fault = by_fault || seen.is_some_and(|seen| seen.members[no].may_be_up);
-            // One that hangs is stopped again only where all others are seen to be well.
+            // A hung member is stopped again only if all others are observed to be healthy.
             let well = |other: MemberNo| {
                 seen.map_or(world.is_healthy(other), |seen| {
                     seen.members[other].is_healthy && seen.members[other].answers
@@ -130,13 +132,14 @@ impl Sim {
             if excused || (failed && !self.comes_up_by_policy(plan, no)) {
                 continue;
             }
-            let what = format!("{} was stopped, the run is over ({ending:?}), and it is down", world.members[no].name);
+            let what =
+                format!("{} was stopped and is still down at the end of the run ({ending:?})", world.members[no].name);
             self.world.break_promise("left-down", what);
             return;
         }
     }
 
-    /// Whether the plan says that the member is put back, and it could be.
+    /// Returns whether the plan's failure policy rolls the member back, and the rollback could succeed.
     fn comes_up_by_policy(&self, plan: &Plan, no: MemberNo) -> bool {
         let name = &self.world.members[no].name;
         let action = plan.steps().find_map(|step| match &step.action {
@@ -150,7 +153,7 @@ impl Sim {
         !halts && old.is_some_and(|old| self.world.could_run(no, old) && !self.world.disk_is_full(no))
     }
 
-    /// A refusal names something that is so.
+    /// Checks that each refusal states something that is true.
     pub fn check_refusals(&mut self, refusals: &[Refusal]) {
         let made_up = self.mutated(Mutation::MadeUpReason);
         for refusal in refusals {
@@ -171,7 +174,7 @@ impl Sim {
             "host-reachable" => any(&|no| !world.reachable(no)),
             "member-answers" => any(&|no| world.members[no].process.is_some() && !world.answers(no)),
             "cluster-answers" => members.all(|no| !world.answers(no)),
-            // Who is down is started by a run that goes on, and by nobody else.
+            // Only a resumed run starts a member that is down.
             "members-healthy" if !self.cut_off && any(&|no| world.members[no].process.is_none()) => true,
             "one-leader" | "members-healthy" => {
                 any(&|no| world.answers(no) && !world.is_healthy(no))
@@ -187,11 +190,12 @@ impl Sim {
                 let of = |no: MemberNo| world.members[no].data.applied().cluster_version;
                 any(&|no| of(no) != of(0) || of(no) == UNDECIDED)
             }
-            // Or somebody turned round after a swap that was cut off before its member was started anew.
+            // Or the user reversed the declaration after a swap that was interrupted before the restart.
             "binary-on-disk" => any(&|no| {
                 let member = &world.members[no];
                 let other = member.binary.filter(|file| member.runs().is_some_and(|runs| runs != *file));
-                // Or it was put back while the leader had proposed the new cluster version, and nobody could know.
+                // Or the member was rolled back after the leader had proposed the new cluster version, which was not
+                // yet observable.
                 let too_old = member.process.is_none()
                     && member.binary.is_some_and(|file| {
                         let live = world.leader().map(|leader| world.members[leader].data.applied().cluster_version);
@@ -202,7 +206,7 @@ impl Sim {
                     || (world.may_turn && other.is_some_and(|file| file != world.declared))
             }),
             "old-binary-kept" => any(&|no| world.promises.kept_gone[no] || world.promises.by_hand[no]),
-            // Also where the note was written beside the data of one that its host had just started.
+            // Also if the marker file was written just after the host started the member.
             "served-meanwhile" => any(&|no| world.members[no].beside.ran_since || world.members[no].process.is_some()),
             "replacement-under-way" => any(&|no| world.members[no].beside.note.is_some()),
             "no-step-down" | "downgrade-3.5-3.4" => {
@@ -212,7 +216,7 @@ impl Sim {
                         || world.members[no].runs() > Some(world.declared)
                 })
             }
-            // What a way down by hand would need is told with it.
+            // Reported together with a refused downgrade, as something that a manual one would have to fix.
             "option-removed" => {
                 let declared = &world.releases[world.declared].version;
                 any(&|no| world.members[no].settings.unknown_to(declared).is_some()) && self.is_true("no-step-down")
@@ -238,9 +242,9 @@ impl Sim {
         }
     }
 
-    /// A refusal that no waiting mends.
+    /// Returns whether a refusal is permanent, so that waiting cannot fix it.
     pub fn is_of_the_way(&self, rule: &str) -> bool {
-        // What somebody put there was started by a reboot: no version of etcd goes on from that.
+        // A reboot started a binary that was installed externally, and no etcd version can recover from that.
         let astray = rule == "members-near-cluster-version" && self.world.promises.by_hand.contains(&true);
         let pointless = rule == "rollback-points" && self.world.members.iter().any(|member| member.points.is_empty());
         OF_THE_WAY.contains(&rule) || astray || pointless

@@ -255,7 +255,7 @@ impl EtcdAdmin for SimMember<'_> {
             } else {
                 run.sim.world.tell_downgrade(no, None);
             }
-            // etcd answers success whether it was done or not.
+            // etcd reports success whether or not the cancellation took effect.
             true
         })
         .await

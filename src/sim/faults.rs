@@ -1,14 +1,14 @@
-//! Faults: what goes wrong, and when. Each comes once, at an instruction of the controller that the seed chose, or some
-//! time after it: so every phase of a run gets its share. `heal` ends them all.
+//! Fault injection. Each fault occurs once, at or some time after a controller instruction that the seed chooses, so
+//! that every phase of a run is covered. `heal` ends all faults.
 
 use crate::sim::member::Fate;
 use crate::sim::rng::Rng;
 use crate::sim::world::{MOST_MEMBERS, MemberNo, ReleaseNo, TICK, World};
 
-/// By which instruction of the controllers a fault comes: some early, some late.
+/// The possible upper limits for a fault's instruction, so that some faults come early and some late.
 const LAST_INSTRUCTION: [u64; 3] = [60, 130, 260];
 
-/// The longest that a fault with an end lasts.
+/// The maximum duration of a temporary fault.
 const LONGEST: u64 = 90_000;
 
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -22,7 +22,7 @@ pub enum Kind {
     PortClosed {
         span: u64,
     },
-    /// The next command on the host is carried out, and its result is lost.
+    /// The next command on the host runs, but its result is lost.
     ResultLost {
         span: u64,
     },
@@ -46,7 +46,7 @@ pub enum Kind {
     SlowFollower {
         span: u64,
     },
-    /// Cut off from its peers, one way or both.
+    /// The member is partitioned from its peers. `Mute` and `Deaf` cut one direction each.
     Mute {
         span: u64,
     },
@@ -61,13 +61,13 @@ pub enum Kind {
     },
     BackupFails,
     PreflightRejects,
-    /// Somebody puts the new binary in place of the one that runs.
+    /// The running binary is replaced externally by the new one.
     FileReplaced {
         by: ReleaseNo,
     },
-    /// Somebody tidies the folder where old binaries are kept.
+    /// The directory of saved binaries is emptied externally.
     KeptGone,
-    /// The controller stands still: a closed laptop.
+    /// The controller is suspended, like a closed laptop.
     Suspended {
         span: u64,
     },
@@ -85,7 +85,7 @@ pub struct Fault {
     due: Option<u64>,
 }
 
-/// Draws one.
+/// Draws a random fault.
 pub fn draw(rng: &mut Rng, members: usize, new: ReleaseNo) -> Fault {
     let span = if rng.percent(50) { rng.between(1, 50) * TICK } else { rng.between(1, LONGEST / TICK) * TICK };
     let fate = match rng.below(3) {
@@ -125,14 +125,14 @@ pub fn draw(rng: &mut Rng, members: usize, new: ReleaseNo) -> Fault {
 }
 
 impl Fault {
-    /// The same, so many instructions later.
+    /// Returns the same fault, delayed by a number of instructions.
     pub fn later(self, instructions: u32) -> Self {
         Self { at_instruction: self.at_instruction + instructions, ..self }
     }
 }
 
 impl World {
-    /// Brings what is due.
+    /// Injects the faults that are due.
     pub fn bring_faults(&mut self) {
         let mut at = 0;
         while at < self.faults.len() {
@@ -209,7 +209,7 @@ impl World {
         }
     }
 
-    /// Ends every fault, as the persons do whose cluster it is. Members that are down stay so.
+    /// Ends every fault, as the cluster's operators would. Members that are down stay down.
     pub fn heal(&mut self) {
         self.faults.clear();
         self.tell(|_| "all faults are over".to_owned());

@@ -1,4 +1,4 @@
-//! What happened, for a person. Kept only when a seed is run to be read: the same seed tells the same story.
+//! A human-readable event log. It is recorded only on request, because rerunning a seed reproduces it.
 
 #[derive(Debug, Clone, Default)]
 pub struct History {

@@ -202,7 +202,7 @@ impl MemberHost for SimMember<'_> {
             return Ok(());
         }
         let no = self.no;
-        self.change("give rollback points up", |world| {
+        self.change("abandon rollback points", |world| {
             world.give_up_points(no, points);
             Ok(())
         })

@@ -1,4 +1,4 @@
-//! A member and its host: what is on the disk, what runs, and what it is fated to do.
+//! A member and its host: its files, its process, and how its binaries will behave.
 
 use crate::sim::beside::Beside;
 use crate::sim::raft::{Data, Node};
@@ -10,11 +10,11 @@ use crate::units::{MemberId, MemberName, RaftIndex};
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Fate {
     Well,
-    /// Says why and ends.
+    /// Logs an error and exits.
     Exits,
-    /// Runs, and never answers.
+    /// Runs but never responds.
     NeverServes,
-    /// Serves for so long, then ends.
+    /// Serves for this long, then exits.
     DiesAfter(u64),
 }
 
@@ -24,11 +24,11 @@ pub enum State {
         ready_at: u64,
     },
     Serving,
-    /// Was told to stop.
+    /// Has been signaled to stop.
     Stopping {
         gone_at: u64,
     },
-    /// Runs and does not answer.
+    /// Is running but unresponsive.
     Stuck,
 }
 
@@ -37,7 +37,7 @@ pub struct Process {
     pub release: ReleaseNo,
     pub state: State,
     pub pid: u32,
-    /// When it ends by itself.
+    /// The time at which the process exits on its own.
     pub dies_at: Option<u64>,
     pub node: Node,
 }
@@ -49,10 +49,10 @@ pub struct Point {
     /// The number of the run that took it.
     pub run: u32,
     pub taken_at: u64,
-    /// How far the member was when the controller saw it last.
+    /// The member's raft index when the controller last observed it.
     pub raft_index: Option<RaftIndex>,
     pub data: Data,
-    /// A rollback went back to before it was taken.
+    /// Whether a rollback to an earlier point abandoned this one.
     pub given_up: bool,
 }
 
@@ -62,27 +62,27 @@ pub struct Member {
     pub name: MemberName,
     pub id: MemberId,
     pub data: Data,
-    /// False where there is no data directory, or an empty one: `data` means nothing then.
+    /// False if the data directory is missing or empty, in which case `data` is meaningless.
     pub has_data: bool,
-    /// A process was started on its data since that was put in place.
+    /// Whether a process was started on the data since it was installed.
     pub has_run: bool,
     pub beside: Beside,
     pub process: Option<Process>,
     /// `None` while the host is up.
     pub boots_at: Option<u64>,
     pub unit_enabled: bool,
-    /// Whether systemd starts it again when it dies.
+    /// Whether systemd restarts the member when it dies.
     pub restarts: bool,
     pub restart_at: Option<u64>,
     pub restarted: u32,
-    /// The file that is started; `None`: something that is no release.
+    /// The installed binary, or `None` if it is not a known release.
     pub binary: Option<ReleaseNo>,
-    /// What lies beside it for a swap.
+    /// The binary that is staged for a swap.
     pub prepared: Option<ReleaseNo>,
-    /// Releases staged or kept, as bits.
+    /// A bit set of the staged or saved releases.
     store: u32,
     pub points: Vec<Point>,
-    /// What a release does on this host; the others do well.
+    /// The release that misbehaves on this host, and how. All others run normally.
     pub bad: Option<(ReleaseNo, Fate)>,
     pub disk_full_until: u64,
     pub stop_hangs_until: u64,
@@ -125,7 +125,7 @@ impl Member {
         self.process.as_mut().filter(|process| process.state == State::Serving).map(|process| &mut process.node)
     }
 
-    /// What its process runs.
+    /// Returns the release that the member's process is running.
     pub fn runs(&self) -> Option<ReleaseNo> {
         self.process.as_ref().map(|process| process.release)
     }
@@ -134,7 +134,7 @@ impl Member {
         self.node().is_some()
     }
 
-    /// Whether it hears and answers its peers.
+    /// Returns whether the member communicates with its peers.
     pub fn takes_part(&self) -> bool {
         self.serves()
     }
@@ -147,7 +147,7 @@ impl Member {
         self.store |= 1 << release;
     }
 
-    /// Somebody tidies.
+    /// Removes all staged and saved releases.
     pub fn empty_store(&mut self) {
         self.store = 0;
     }
@@ -156,14 +156,14 @@ impl Member {
         self.bad.filter(|(bad, _)| *bad == release).map_or(Fate::Well, |(_, fate)| fate)
     }
 
-    /// Its data directory is empty.
+    /// Empties the member's data directory.
     pub fn lose_data(&mut self) {
         self.data = Data::fresh();
         self.has_data = false;
         self.has_run = false;
     }
 
-    /// A person or the controller says that it is to stay down.
+    /// Cancels a pending restart, as an explicit stop does.
     pub fn forget_restart(&mut self) {
         self.restart_at = None;
         self.restarted = 0;

@@ -53,45 +53,45 @@ use crate::sim::past::PastRuns;
 use crate::sim::world::{ReleaseNo, TICK};
 use crate::units::Version;
 
-/// Once all faults are over, so many times `apply` may be said for each rung until there is nothing left to do.
+/// The maximum number of `apply` attempts per rung after all faults are over.
 const MOST_TRIES: usize = 8;
 
-/// What the controllers of a seed are for. The same seed is another story with each.
+/// The operation that a trial simulates. The same seed gives a different history for each.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Work {
     #[default]
     Upgrade,
-    /// Several minors are declared at once.
+    /// An upgrade across several minor versions.
     Climb,
-    /// Back from an upgrade that was cut off, or completed.
+    /// A rollback of an interrupted or completed upgrade.
     Rollback,
-    /// A whole cluster from a backup.
+    /// A restore of the whole cluster from a backup.
     Restore,
-    /// One or two minors down, by etcd's own call.
+    /// A downgrade by one or two minor versions, using etcd's downgrade API.
     Descent,
 }
 
-/// What is run.
+/// The parameters of one simulation.
 #[derive(Debug, Clone, Copy)]
 pub struct Trial {
     pub seed: u64,
     pub weather: Weather,
     pub mutation: Option<Mutation>,
-    /// Whether the story is told. It costs time.
+    /// Whether to record the history, which is slower.
     pub history: bool,
-    /// The first controller dies at this instruction, whatever the seed says.
+    /// Kills the first controller at this instruction, overriding the seed.
     pub dies_at: Option<u32>,
     pub work: Work,
 }
 
-/// How it went.
+/// The result of a trial.
 #[derive(Debug, Clone)]
 pub struct Report {
     pub counts: Counts,
     pub broken: Option<Violation>,
-    /// Line by line, with the time; empty unless asked for.
+    /// The timestamped events. Empty unless the trial requested them.
     pub history: Vec<String>,
-    /// Rules that the last refusal named, where the way was refused for what it is.
+    /// The rules of the last refusal, if the upgrade path itself was refused.
     pub refused: Vec<String>,
 }
 
@@ -136,7 +136,7 @@ impl Trial {
 }
 
 impl Sim {
-    /// All of a seed. Returns the rules that refused the way, where it was refused.
+    /// Runs a whole upgrade trial. Returns the rules that refused the upgrade path, if any.
     fn live(&mut self) -> Vec<String> {
         for target in self.scenario.targets.clone() {
             self.declare(target);
@@ -165,7 +165,7 @@ impl Sim {
         self.scenario.cluster.version = self.world.releases[target].version.clone();
     }
 
-    /// While faults go on: each controller dies at its instruction, or ends as it ends.
+    /// Runs controllers while faults are injected. Each one dies at its chosen instruction or ends normally.
     fn in_rough_weather(&mut self) {
         for fuse in std::mem::take(&mut self.scenario.fuses) {
             self.fuse = fuse;
@@ -179,13 +179,14 @@ impl Sim {
         }
     }
 
-    /// After the faults: `apply` again finishes. False where the way is refused for what it is.
+    /// Repeats `apply` after the faults are over, until it finishes. Returns false if the upgrade path itself is
+    /// refused.
     fn until_done(&mut self) -> Result<bool, Halt> {
         self.last = None;
         let rungs = (self.world.releases.len() - 1) / self.scenario.targets.len();
         let tries = MOST_TRIES * rungs;
         for attempt in 0..tries {
-            // A member that was away for long needs its time to catch up.
+            // A member that was down for a long time needs time to catch up.
             self.world.pass(if attempt < 3 { 100 } else { 900 } * TICK);
             let applied = self.apply()?;
             match &applied {
@@ -208,12 +209,12 @@ impl Sim {
                 Applied::Stale | Applied::Locked | Applied::Ended(_) | Applied::Choices { .. } => {}
             }
         }
-        self.world.break_promise("finishes", format!("the work is not done after {tries} times `apply`"));
+        self.world.break_promise("finishes", format!("the work is not done after {tries} applies"));
         Err(Halt::Broken)
     }
 
-    /// A person does what the end of a run says of a member whose binary cannot read what is there: the older one, where
-    /// the cluster version allows that, or, on the way down, the newer.
+    /// Follows a failed run's hint for a member whose binary cannot read its data. Installs the older binary if the
+    /// cluster version allows that, or the newer one during a downgrade.
     fn put_others_in_place(&mut self) {
         for no in 0..self.world.members.len() {
             let member = &self.world.members[no];
@@ -233,7 +234,7 @@ impl Sim {
         }
     }
 
-    /// A person does what a refusal says.
+    /// Follows the hints of a refusal, as an operator would.
     fn follow(&mut self, refusals: &[Refusal]) {
         for refusal in refusals {
             match refusal.rule.as_str() {
@@ -244,7 +245,7 @@ impl Sim {
                 }
                 "old-binary-kept" => self.world.members.iter_mut().for_each(|member| member.put_in_store(0)),
                 "replacement-under-way" => {
-                    // Whatever comes of it is seen at the next try.
+                    // The next attempt observes the result.
                     let _said = match self.saved {
                         Some(_) => self.say(Command::Restore(Begin::GoOn)),
                         None => self.roll_back(),

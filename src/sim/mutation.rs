@@ -1,5 +1,5 @@
-//! Mutations: each breaks one promise on purpose, in what the planner or the engine gives, or in the controller around
-//! them. The product holds no switch for them. A simulation that does not find them proves nothing.
+//! Mutations. Each one deliberately violates an invariant by changing the output of the planner or the engine, or the
+//! controller around them. The product has no switch for them. They show that the simulation can detect real bugs.
 
 use std::collections::BTreeMap;
 
@@ -28,21 +28,21 @@ macro_rules! mutations {
                 }
             }
 
-            /// What the seeds are about in which it is looked for.
+            /// Returns the kind of trial that should detect this mutation.
             pub fn work(self) -> Work {
                 match self {
                     $(Self::$variant => Work::$work,)+
                 }
             }
 
-            /// What is broken, for people.
+            /// Returns a description of the injected bug.
             pub fn what(self) -> &'static str {
                 match self {
                     $(Self::$variant => concat!($($what,)*),)+
                 }
             }
 
-            /// The promises by which it may be found.
+            /// Returns the invariants that may detect this mutation.
             pub fn found_by(self) -> &'static [&'static str] {
                 match self {
                     $(Self::$variant => &[$($promise),+],)+
@@ -53,103 +53,103 @@ macro_rules! mutations {
 }
 
 mutations! {
-    /// the planner leaves out the gate on quorum
+    /// the planner omits the quorum gate
     NoQuorumGate = ("no-quorum-gate", Upgrade, ["quorum"]),
-    /// the planner leaves out the gate on health
+    /// the planner omits the health gate
     NoHealthGate = ("no-health-gate", Upgrade, ["quorum", "step-done", "left-down", "done-is-done"]),
-    /// the planner leaves out the gate on the list of members
+    /// the planner omits the member list gate
     NoListGate = ("no-list-gate", Upgrade, ["quorum"]),
     /// the engine skips the gates after a member
     NoGatesAfter = ("no-gates-after", Upgrade, ["step-done"]),
     /// the engine skips the gates before a member
     NoGatesBefore = ("no-gates-before", Upgrade, ["quorum"]),
-    /// the planner leaves out the backup
+    /// the planner omits the backup
     NoBackup = ("no-backup", Upgrade, ["backup-first"]),
-    /// the backup is taken and not verified
+    /// the backup is taken but not verified
     BackupNotVerified = ("backup-not-verified", Upgrade, ["backup-first"]),
     /// a backup that is older than the plan is accepted
     OldBackup = ("old-backup", Upgrade, ["backup-first"]),
-    /// the planner takes the leader first
+    /// the planner upgrades the leader first
     LeaderFirst = ("leader-first", Upgrade, ["leader-last"]),
-    /// the leader is stopped without handing over
+    /// the leader is stopped without a leadership transfer
     NoHandOver = ("no-hand-over", Upgrade, ["hand-over"]),
-    /// putting a member back does nothing and says that it worked
+    /// rolling a member back does nothing but reports success
     PutBackSwallowed = ("put-back-swallowed", Upgrade, ["left-down"]),
-    /// the planner leaves out what a member's files become with the new binary
+    /// the planner omits the settings changes for the new binary
     SettingsForgotten = ("settings-forgotten", Upgrade, ["settings-belong"]),
-    /// the old binary is put back, and what the member's files were is not
+    /// the old binary is restored, but the old settings are not
     SettingsStay = ("settings-stay", Upgrade, ["settings-belong"]),
-    /// the engine goes on where the spec says to hold
+    /// the engine continues where the spec sets a pause
     HoldIgnored = ("hold-ignored", Upgrade, ["hold"]),
-    /// the planner leaves out the rollback points
+    /// the planner omits the rollback points
     NoRollbackPoint = ("no-rollback-point", Upgrade, ["rollback-point"]),
     /// the data directory is copied while the member runs
     CopyWhileItRuns = ("copy-while-it-runs", Upgrade, ["rollback-point"]),
-    /// the old binaries are not kept before the first stop
+    /// the old binaries are not saved before the first stop
     NoPrepare = ("no-prepare", Upgrade, ["way-back"]),
-    /// the planner leaves out the raft snapshots that 3.6 and 3.7 need
+    /// the planner omits the raft snapshots that 3.6 and 3.7 need
     NoRaftSnapshots = ("no-raft-snapshots", Upgrade, ["log-readable"]),
     /// the planner does not wait for the cluster version at the end of a rung
     NoVersionGate = ("no-version-gate", Upgrade, ["done-is-done", "one-rung"]),
-    /// the planner takes members over a minor version
+    /// the planner skips a minor version
     StepsOver = ("steps-over", Upgrade, ["one-rung"]),
-    /// the planner believes that the cluster version has moved before it has
+    /// the planner sees the new cluster version before it has changed
     VersionForged = ("version-forged", Upgrade, ["one-rung", "done-is-done", "finishes"]),
-    /// the planner does not bring up what an earlier run left down
+    /// the planner does not start a member that an earlier run left down
     DownIsForgotten = ("down-is-forgotten", Upgrade, ["one-at-a-time", "finishes", "quorum", "left-down", "done-is-done"]),
-    /// members that are done are taken through it again, without the look at what they run right before the stop
+    /// upgraded members are restarted again, without checking their version just before the stop
     DoneAgain = ("done-again", Upgrade, ["no-needless-restart", "finishes"]),
-    /// a stop that a person asks for ends the run at once
+    /// a stop request ends the run immediately
     StopAtOnce = ("stop-at-once", Upgrade, ["left-down"]),
     /// the engine starts a member only after the next one is stopped
     TwoAtOnce = ("two-at-once", Upgrade, ["one-at-a-time", "left-down", "quorum", "step-done"]),
-    /// what was seen before the controller stood still is believed
+    /// an observation from before the controller was suspended is trusted
     OldLooks = ("old-looks", Upgrade, ["quorum"]),
-    /// a wait whose bound is over is begun anew
+    /// a wait starts again after its timeout
     NeverGivesUp = ("never-gives-up", Upgrade, ["run-ends"]),
-    /// the planner refuses, and names something that is not so
+    /// the planner refuses for a reason that is not true
     MadeUpReason = ("made-up-reason", Upgrade, ["a-plan-for-every-state"]),
     /// a resumed engine has forgotten the journal's last entry
     LastEntryForgotten = ("last-entry-forgotten", Upgrade, ["fold"]),
-    /// two controllers are let in at once
+    /// two controllers get the lock at once
     LockIgnored = ("lock-ignored", Upgrade, ["one-controller", "one-at-a-time"]),
-    /// the engine puts the old binary back after the cluster version has moved
+    /// the engine restores the old binary after the cluster version has changed
     PutBackTooLate = ("put-back-too-late", Upgrade, ["too-late", "finishes"]),
-    /// rollback points are put back in order, and nobody waits until the first ones have caught up
+    /// rollback points are restored in order, without waiting for the first members to catch up
     PointsWithoutCatchUp = ("points-without-catch-up", Upgrade, ["nothing-lost", "points-put-back"]),
-    /// rollback points are put back and all members started at once
+    /// rollback points are restored and all members are started at once
     PointsAllAtOnce = ("points-all-at-once", Upgrade, ["nothing-lost", "points-put-back"]),
-    /// the old binaries are put back one by one after the cluster version has moved
+    /// the old binaries are restored one by one after the cluster version has changed
     SwapBackTooLate = ("swap-back-too-late", Rollback, ["too-late"]),
-    /// the planner takes the oldest rollback point for the newest
+    /// the planner mistakes the oldest rollback point for the newest
     OldestFirst = ("oldest-first", Rollback, ["nothing-lost", "same-data"]),
-    /// when the rollback points are in place, all members are started at once
+    /// all members are started at once when the rollback points are in place
     WholeAllAtOnce = ("whole-all-at-once", Rollback, ["nothing-lost", "same-data"]),
-    /// the planner leaves one member its data
+    /// the planner does not replace one member's data
     OneKeepsItsData = ("one-keeps-its-data", Rollback, ["all-or-nothing"]),
-    /// putting other data in place does nothing and says that it worked
+    /// replacing the data does nothing but reports success
     ReplaceSwallowed = ("replace-swallowed", Rollback, ["all-or-nothing", "data-too-new"]),
-    /// data that is replaced is not kept
+    /// replaced data is not kept
     ReplacedDeleted = ("replaced-deleted", Rollback, ["kept-aside"]),
-    /// the hosts are never told that the first quorum has served
+    /// the marker files never record that the first quorum has served
     NoJoiningNote = ("no-joining-note", Rollback, ["kept-once-served", "finishes"]),
     /// the planner does not see that data is being replaced
     NoteIgnored = ("note-ignored", Rollback, ["only-its-own"]),
-    /// where not all members stop, those that did stay down
+    /// if not all members stop, those that did stay down
     StopAllHalfway = ("stop-all-halfway", Rollback, ["left-down"]),
     /// one member is restored from something else
     RestoresAnother = ("restores-another", Restore, ["as-in-backup", "nothing-lost"]),
-    /// a stop that a person asks for is honored while all members are down
+    /// a stop request is honored while all members are down
     StopWhileDown = ("stop-while-down", Rollback, ["left-down"]),
-    /// on the way down nobody waits for the members' storage
+    /// a downgrade does not wait for the members' storage version
     NoStorageGate = ("no-storage-gate", Descent, ["down-in-order"]),
-    /// the way down is gone without telling etcd
+    /// a downgrade runs without being enabled in etcd
     NotToldToGoDown = ("not-told-to-go-down", Descent, ["down-in-order", "too-late"]),
-    /// a cancelled downgrade is believed where etcd answers success
+    /// a downgrade counts as canceled whenever etcd reports success
     CancelBelieved = ("cancel-believed", Descent, ["finishes"]),
 }
 
-/// The gates of every step that stand in the way are taken out.
+/// Removes the matching gates from every step.
 fn without(plan: &mut Plan, gone: impl Fn(&Gate) -> bool) {
     for step in steps(plan) {
         step.before.retain(|gate| !gone(gate));
@@ -174,7 +174,7 @@ fn leave_out(plan: &mut Plan, gone: impl Fn(&Step) -> bool) {
     }
 }
 
-/// The first member once more, right before the end.
+/// Repeats the first member's step just before the end of each rung.
 fn done_again(plan: &mut Plan) {
     for rung in &mut plan.rungs {
         let first = rung.steps.iter().find(|step| matches!(step.action, Action::Member(_)) && !only_starts(step));
@@ -208,7 +208,7 @@ fn forge_version(inventory: &mut Inventory, of: &Version) {
     }
 }
 
-/// Not the quorum with the newest copy first.
+/// Starts all members at once, instead of first starting the quorum that has the newest copy.
 fn start_all_at_once(plan: &mut Plan) {
     let Some(replacement) = plan.replacement().cloned() else { return };
     for step in steps(plan) {
@@ -226,7 +226,7 @@ fn only_starts(step: &Step) -> bool {
 }
 
 impl Mutation {
-    /// What the planner gives, broken.
+    /// Applies the mutation to the planner's output.
     pub fn change(self, plan: &mut Plan) {
         match self {
             Self::NoQuorumGate => without(plan, |gate| matches!(gate, Gate::QuorumWithout { .. })),
@@ -245,7 +245,7 @@ impl Mutation {
             Self::DownIsForgotten => leave_out(plan, only_starts),
             Self::DoneAgain => done_again(plan),
             Self::LeaderFirst => {
-                // The engine would put it off as well: it is told that nobody leads.
+                // Hide the leader from the engine too, which would otherwise postpone it.
                 plan.summary.leader = None;
                 for rung in &mut plan.rungs {
                     rung.steps.sort_by_key(|step| match &step.action {
@@ -310,7 +310,7 @@ impl Mutation {
         }
     }
 
-    /// What was seen, forged before the planner gets it.
+    /// Applies the mutation to the inventory before the planner sees it.
     pub fn change_inventory(self, inventory: &mut Inventory, command: Command, releases: &[Release]) {
         match (self, command) {
             (Self::VersionForged, _) => {
@@ -318,7 +318,7 @@ impl Mutation {
                 let newest = seen.map(|etcd| etcd.server_version.clone()).max();
                 newest.iter().for_each(|newest| forge_version(inventory, newest));
             }
-            // One member less seems to be done: where all are, it is about to move.
+            // Also make one member look old. If all were new, the planner would expect the cluster version to change.
             (Self::SwapBackTooLate, Command::Rollback(_)) if has_moved(inventory, releases) => {
                 releases.iter().take(1).for_each(|first| forge_version(inventory, &first.version));
                 if let (Some(first), Some(view)) = (releases.first(), inventory.members.first_mut())
@@ -352,7 +352,7 @@ impl Mutation {
         entry
     }
 
-    /// What the engine says, broken.
+    /// Applies the mutation to the engine's directive.
     pub fn change_directive<'p>(self, directive: Directive<'p>, stop_asked: bool) -> Directive<'p> {
         match (self, directive) {
             (Self::StopWhileDown, Directive::Perform { step, .. })

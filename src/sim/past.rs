@@ -1,4 +1,4 @@
-//! The runs so far, as the state folder keeps them: what a rollback learns from them is read by the product's own function.
+//! The earlier runs, as the state directory stores them. A rollback reads them with the product's own function.
 
 use crate::journal::{Entry, JOURNAL_FORMAT, Line};
 use crate::plan::model::{Kind, Plan};
@@ -7,7 +7,7 @@ use crate::session::changes;
 use crate::sim::beside::run_id;
 use crate::units::ClusterName;
 
-/// Numbers all runs; keeps those of upgrades, where somebody will ask.
+/// Numbers all runs, and keeps the journals of upgrades if the trial needs them.
 #[derive(Debug, Default)]
 pub struct PastRuns {
     number: u32,
@@ -37,7 +37,7 @@ impl PastRuns {
         lines.push(Line { format: JOURNAL_FORMAT, seq, at: String::new(), entry: entry.clone() });
     }
 
-    /// The last upgrade that changed a member's binary.
+    /// Returns the last upgrade that changed a member's binary.
     pub fn last(&self, cluster: &ClusterName) -> Option<LastRun> {
         let newest_first = self.runs.iter().rev().map(|(id, plan, lines)| (id.clone(), plan, lines.as_slice()));
         changes(cluster, newest_first, None).into_iter().next()

@@ -1,26 +1,26 @@
-//! Rollback points, put back after a rung was completed: all members stopped, each data directory as it was when the
-//! member was stopped, the old binaries. In the one safe order (first a quorum with the newest copy, then the others one by
-//! one) nothing up to the last copy is lost. All at once, as anybody would do it, members end up with different data.
+//! Restores the rollback points after a completed rung. All members are stopped, and each gets its old binary and its
+//! data from when it was stopped. The safe start order is a quorum that includes the newest copy, then the others one
+//! by one, and it loses nothing up to the last copy. Starting all at once, the obvious approach, can leave members with
+//! different data.
 
 use crate::sim::controller::Sim;
 use crate::sim::member::Point;
 use crate::sim::mutation::Mutation;
 use crate::sim::world::{MemberNo, TICK};
 
-/// For a quorum to come up and the newest copy to lead; for a member to catch up.
+/// The timeout for a quorum to start and elect the newest copy, and for a member to catch up.
 const BOUND: u64 = 900_000;
 
-/// For writes to go on, and differences to show.
+/// How long writes continue afterward, so that any divergence shows.
 const SETTLES: u64 = 30_000;
 
 impl Sim {
-    /// Where each member has a point of the rung that was completed last.
+    /// Restores the rollback points of the last completed rung, if every member has one.
     pub fn put_points_back(&mut self) {
         let Some(points) = self.points_of_last_rung() else { return };
         let rank = |point: &Point| (point.data.last().term, point.data.log.len());
         let Some(newest) = (0..points.len()).max_by_key(|&no| rank(&points[no])) else { return };
-        self.world
-            .tell(|world| format!("rollback points are put back; the newest is of {}", world.members[newest].name));
+        self.world.tell(|world| format!("restoring rollback points; {} has the newest", world.members[newest].name));
         for (no, point) in points.iter().enumerate() {
             let member = &mut self.world.members[no];
             member.process = None;
@@ -28,7 +28,7 @@ impl Sim {
             member.binary = Some(point.version);
             member.data = point.data.clone();
         }
-        // What was acknowledged after the last copy is lost, as it must be.
+        // Writes that were acknowledged after the last copy are lost by design.
         let kept = &points[newest].data;
         self.world.pending.clear();
         self.world.acknowledged = (kept.commit, kept.applied().revision, kept.applied().digest);
@@ -39,7 +39,7 @@ impl Sim {
         if self.mutated(Mutation::PointsAllAtOnce) {
             (0..points.len()).for_each(|no| self.world.start(no));
         } else if !self.start_in_order(newest, lost_host) {
-            // Halted: nothing more is started.
+            // A wait timed out, so nothing more is started.
             return;
         }
         self.world.pass(SETTLES);
@@ -60,7 +60,7 @@ impl Sim {
         (points.len() >= 3 && world.promises.by_hand.iter().all(|by_hand| !by_hand)).then_some(points)
     }
 
-    /// False where a wait was not over within its bound.
+    /// Starts the members in the safe order. Returns false if a wait timed out.
     fn start_in_order(&mut self, newest: MemberNo, dies: bool) -> bool {
         let others = (0..self.world.members.len()).filter(|&no| no != newest);
         let (with_newest, later): (Vec<_>, Vec<_>) =
@@ -72,8 +72,8 @@ impl Sim {
         let well = |sim: &Self, no: MemberNo| {
             sim.world.is_healthy(no) && (!patient || sim.world.members[no].data.commit >= far)
         };
-        // All of the quorum hold what the newest holds, before anybody else may vote: else the others are a majority
-        // without it.
+        // The whole quorum must catch up with the newest copy before another member can vote. Otherwise the others
+        // could form a majority without its entries.
         let leads = |sim: &Self| sim.world.leader() == Some(newest) && with_newest.iter().all(|(_, no)| well(sim, *no));
         if !self.wait_until(leads) {
             return false;
@@ -81,7 +81,7 @@ impl Sim {
         for (turn, (_, no)) in later.into_iter().enumerate() {
             self.world.start(no);
             if dies && turn == 0 {
-                // The host of the newest copy fails: by now a quorum holds what it held.
+                // The host of the newest copy fails. By now a quorum has its entries.
                 self.world.pass(5 * TICK);
                 self.world.die(newest);
                 self.world.pass(30 * TICK);
@@ -102,11 +102,12 @@ impl Sim {
         holds(self)
     }
 
-    /// All serve, and hold the same.
+    /// Checks that all members are healthy.
     fn check_points(&mut self) {
         let down = (0..self.world.members.len()).find(|&no| !self.world.is_healthy(no));
         if let Some(no) = down {
-            let what = format!("{} does not serve after rollback points were put back", self.world.members[no].name);
+            let what =
+                format!("{} is not serving after the rollback points were restored", self.world.members[no].name);
             self.world.break_promise("points-put-back", what);
         }
     }

@@ -1,5 +1,5 @@
-//! The promises of the design, checked on the truth of the model, not on what the controller was told: after every
-//! tick, before every stop, at the first start of a new minor, and when a run ends.
+//! The design's invariants. They are checked against the model's true state, not the controller's observations: after
+//! every tick, before every stop, at the first start of a new minor version, and when a run ends.
 
 use crate::execute::gates::QUORUM_LAG;
 use crate::observe::settings::SettingsChange;
@@ -10,33 +10,33 @@ use crate::sim::settings::will_bear;
 use crate::sim::truth::Truth;
 use crate::sim::world::{MOST_MEMBERS, MemberNo, ReleaseNo, World};
 
-/// What a controller has looked at holds for so long. Longer than the waits that may lie between a look and a stop.
+/// The maximum age of the observation that allows a stop. It exceeds any wait between the two.
 pub const LOOK_HOLDS: u64 = 45_000;
 
-/// A promise that was broken.
+/// A violated invariant.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Violation {
     pub promise: &'static str,
     pub what: String,
 }
 
-/// What is known of a plan in hand.
+/// What the invariants track about the current run.
 #[derive(Debug, Clone, Default)]
 pub struct InHand {
-    /// What a person said.
+    /// The operator's command.
     pub command: Command,
-    /// Newest acknowledged revision when its look was taken, and the controllers' instruction.
+    /// The newest acknowledged revision at planning time. `instruction` is the instruction count at that time.
     pub revision: u64,
     pub instruction: u32,
     pub holds: bool,
-    /// The members' list as it was.
+    /// The member list at planning time.
     pub listed: Listed,
-    /// Members that this run told to stop, and those whose step was done since.
+    /// The members that this run stopped. `finished` marks those whose step has completed since.
     pub touched: [bool; MOST_MEMBERS],
     pub finished: [bool; MOST_MEMBERS],
-    /// All members were stopped, and have not all come back.
+    /// Whether all members were stopped and some are not back yet.
     pub all_stopped: bool,
-    /// What the look showed that ended a wait in vain, while nothing was done since.
+    /// The observation that ended a failed wait, if nothing has been done since.
     pub seen: Option<Truth>,
 }
 
@@ -47,15 +47,15 @@ pub struct Listed {
     moved: [bool; MOST_MEMBERS],
 }
 
-/// What is asked of the other members before one is stopped.
+/// What is required of the other members before one is stopped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Others {
     Well,
-    /// The one that is stopped is not well: that is mended first.
+    /// The member to stop is itself unhealthy and is repaired first, so the others only need a quorum.
     HoldQuorum,
 }
 
-/// The truth at the moment when the gates before a member's step were seen to hold.
+/// The true state at the moment when the gates before a member's step passed.
 #[derive(Debug, Clone)]
 pub struct Ready {
     member: MemberNo,
@@ -68,27 +68,28 @@ pub struct Ready {
 #[derive(Debug, Clone, Default)]
 pub struct Promises {
     pub broken: Option<Violation>,
-    /// Members that a controller told to stop, and nobody has started since.
+    /// The members that a controller stopped and that have not been started since.
     pub down_by_us: [bool; MOST_MEMBERS],
-    /// Faults that excuse: somebody put a binary in place, or removed a kept one.
+    /// Faults that excuse a violation: a binary was replaced externally, or a saved one was removed.
     pub by_hand: [bool; MOST_MEMBERS],
     pub replaced_since_plan: [bool; MOST_MEMBERS],
     pub kept_gone: [bool; MOST_MEMBERS],
-    /// A host that was not reached, or a process that would not end, in this run.
+    /// The members whose host was unreachable, or whose process would not exit, in this run.
     pub excused: [bool; MOST_MEMBERS],
-    /// A process that a fault ended in this run.
+    /// The members whose process a fault killed in this run.
     pub felled: [bool; MOST_MEMBERS],
-    /// Whether the spec and the sizes ask for rollback points.
+    /// Whether the spec and the data sizes call for rollback points.
     pub points_expected: bool,
-    /// How many controllers carry out a plan.
+    /// The number of controllers that are executing a plan.
     pub controllers: u32,
     pub ready: Option<Ready>,
-    /// Who was asked to hand over, and the term after that.
+    /// The member that was asked to transfer leadership, and the term afterward.
     pub handed_over: Option<(MemberNo, u32)>,
     pub replacing: Replacing,
-    /// A quorum has lost its data by no doing of a controller: hosts that start such members may make a new cluster of them.
+    /// Whether a quorum lost its data through no fault of a controller. Hosts that start those members may form a new
+    /// cluster.
     pub data_gone: bool,
-    /// What each member held before a run replaced it: the run, and the length and digest of its log.
+    /// Each member's data before a run replaced it: the run, and the length and digest of the log.
     pub replaced: [Option<(u32, usize, u64)>; MOST_MEMBERS],
 }
 
@@ -104,9 +105,9 @@ impl World {
         Listed { voters: self.added_voters, learners: self.added_learners, moved: self.moved }
     }
 
-    /// Nothing that was acknowledged is lost, and what is committed is the same everywhere.
+    /// Checks that no acknowledged write is lost, and that committed entries match on all members.
     pub fn check_cluster(&mut self) {
-        // While data is being replaced some have their old one, some their new: who serves then is stopped again.
+        // During a replacement some members have old data and some new, and any that serve are stopped again.
         if self.promises.replacing.is_open {
             return;
         }
@@ -119,8 +120,7 @@ impl World {
         let kept = data.log.get(index - 1).is_some_and(|entry| entry.digest == digest && entry.revision == revision);
         if !kept && data.commit >= index.min(data.log.len()) {
             let name = &self.members[leader].name;
-            let what =
-                format!("{name} leads, and the write of revision {revision} that was acknowledged is not in its log");
+            let what = format!("the leader {name} lacks the acknowledged write of revision {revision}");
             self.break_promise("nothing-lost", what);
             return;
         }
@@ -129,7 +129,7 @@ impl World {
             let common = other.commit.min(data.commit);
             if other.log[common - 1].digest != data.log[common - 1].digest {
                 let what = format!(
-                    "{} and {} hold different data at index {common}",
+                    "{} and {} have different data at index {common}",
                     self.members[no].name, self.members[leader].name
                 );
                 self.break_promise("nothing-lost", what);
@@ -138,7 +138,7 @@ impl World {
         }
     }
 
-    /// Why a member may not be stopped, by the truth of this moment.
+    /// Returns why a member must not be stopped, according to the true current state.
     fn why_not_stop(&self, truth: &Truth, stopped: MemberNo, listed: Listed) -> Option<String> {
         let leader = truth.leader;
         let ahead = leader.map_or(0, |leader| truth.members[leader].commit);
@@ -161,18 +161,18 @@ impl World {
             return Some(format!("{ready} of {} voters would serve", truth.voters));
         }
         if truth.listed != listed {
-            return Some("the list of members is not the one of the plan".to_owned());
+            return Some("the member list differs from the plan".to_owned());
         }
         truth.alarm.map(|(no, kind)| format!("alarm {kind} on {}", self.members[no].name))
     }
 
-    /// Why the others would not serve without a member that is not well itself.
+    /// Returns why the others would have no quorum without a member that is itself unhealthy.
     fn why_no_quorum(truth: &Truth, stopped: MemberNo) -> Option<String> {
         let ready = (0..truth.members.len()).filter(|&no| no != stopped && truth.members[no].is_healthy).count();
         (ready < truth.quorum()).then(|| format!("{ready} of {} voters would serve", truth.voters))
     }
 
-    /// The gates before a member's step hold, by what the controller has seen just now.
+    /// Records the true state when the gates before a member's step pass.
     pub fn note_ready(&mut self, member: MemberNo, truth: &Truth, hand: &InHand, others: Others) {
         let wrong = match others {
             Others::Well => self.why_not_stop(truth, member, hand.listed),
@@ -183,11 +183,11 @@ impl World {
         self.promises.handed_over = None;
     }
 
-    /// A controller is about to stop a member that runs, to change its binary from one release to another.
+    /// Checks the invariants just before a controller stops a running member to change its binary.
     pub fn check_stop(&mut self, no: MemberNo, to: ReleaseNo, hand: &InHand, observed: &Truth) {
         let name = self.members[no].name.clone();
         if let Some(what) = self.wrong_with_readiness(no) {
-            self.break_promise("quorum", format!("{name} is stopped, and {what}"));
+            self.break_promise("quorum", format!("{name} is stopped, but {what}"));
         }
         self.check_only_one(no);
         self.check_order(no, to);
@@ -195,10 +195,13 @@ impl World {
         // The controller learns the version from the member itself.
         let was_seen_at_target = observed.members[no].answers && observed.members[no].runs == Some(to);
         if was_seen_at_target && runs == to && self.members[no].binary == Some(to) {
-            self.break_promise("no-needless-restart", format!("{name} runs what is declared, and is stopped"));
+            self.break_promise(
+                "no-needless-restart",
+                format!("{name} is stopped although it already runs the declared version"),
+            );
         }
         self.check_rung(no, to);
-        // On the way back nothing is taken: what is there has been backed up, and loses nothing by a swap.
+        // A rollback takes no backup, because the data is already backed up and a swap loses nothing.
         let is_way_up = hand.command == Command::Apply;
         let covered = |backup: &&crate::sim::world::Backup| {
             backup.verified && backup.instruction >= hand.instruction && backup.revision >= hand.revision
@@ -208,28 +211,28 @@ impl World {
             self.break_promise("backup-first", what);
         }
         if runs != to && !self.members[no].has_in_store(runs) && !self.promises.kept_gone[no] {
-            self.break_promise("way-back", format!("{name} is stopped, and its old binary is not kept"));
+            self.break_promise("way-back", format!("{name} is stopped, but its old binary is not saved"));
         }
         let last = (0..self.members.len()).all(|other| other == no || self.members[other].runs() == Some(to));
         let is_rung = self.releases[runs].version.minor() != self.releases[to].version.minor();
         if hand.holds && is_rung && last {
-            self.break_promise("hold", format!("{name} is the last one, and the spec says to hold before it"));
+            self.break_promise("hold", format!("{name} is the last member, and the spec sets a pause before it"));
         }
     }
 
     fn wrong_with_readiness(&self, no: MemberNo) -> Option<String> {
         let ready = self.promises.ready.as_ref().filter(|ready| ready.member == no);
         let Some(ready) = ready else {
-            return Some("no look said that it may be".to_owned());
+            return Some("no observation allowed it".to_owned());
         };
         let age = self.now - ready.at;
         if age > LOOK_HOLDS {
-            return Some(format!("the look that allowed it is {} s old", age / 1000));
+            return Some(format!("the observation that allowed it is {} s old", age / 1000));
         }
         ready.wrong.clone()
     }
 
-    /// Never two members down because of us.
+    /// Checks that controllers never take two members down at once.
     pub fn check_only_one(&mut self, no: MemberNo) {
         let other = (0..self.members.len()).find(|&other| other != no && self.promises.down_by_us[other]);
         if let Some(other) = other {
@@ -238,19 +241,21 @@ impl World {
         }
     }
 
-    /// An old binary is put in place only where it could stay up.
+    /// Checks that an old binary is installed only if it could keep running.
     pub fn check_way_back(&mut self, no: MemberNo, old: Option<ReleaseNo>, change: Option<&SettingsChange>) {
         let moved = self.leader().map(|leader| self.members[leader].data.applied().cluster_version);
         let Some(old) = old.map(|old| self.releases[old].version.minor()) else { return };
         if moved.is_some_and(|minor| minor > old && !will_bear(change, old, minor)) {
-            let what = format!("{} is put back to {old}, and the cluster version has moved", self.members[no].name);
+            let what =
+                format!("{} is rolled back to {old} after the cluster version has changed", self.members[no].name);
             self.break_promise("too-late", what);
         }
     }
 
-    /// Followers first; and a leader hands over where it can.
+    /// Checks that followers go first, and that a leader transfers leadership if it can.
     fn check_order(&mut self, no: MemberNo, to: ReleaseNo) {
-        // One that is not well goes first, whoever it is; and where it does not answer nobody can ask it to hand over.
+        // An unhealthy member goes first whatever its role, and an unresponsive one cannot be asked to transfer
+        // leadership.
         let is_mended = |ready: &Ready| ready.member == no && ready.others == Others::HoldQuorum;
         if self.promises.ready.as_ref().is_some_and(is_mended) {
             return;
@@ -260,18 +265,21 @@ impl World {
         let others_left = (0..self.members.len())
             .any(|other| other != no && self.members[other].serves() && self.members[other].runs() != Some(to));
         if led && others_left {
-            self.break_promise("leader-last", format!("{name} led when its turn was taken, and others were left"));
+            self.break_promise(
+                "leader-last",
+                format!("{name} was the leader at its turn, and other members were still pending"),
+            );
         }
         let can_hand_over = self.members[no].runs().is_some_and(|release| self.releases[release].move_leader);
         let term = self.members[no].data.term;
         let asked = self.promises.handed_over.is_some_and(|(asked, at)| asked == no && at == term);
         let never_asked = self.promises.handed_over.is_none_or(|(asked, _)| asked != no);
         if self.members[no].leads() && can_hand_over && (asked || never_asked) {
-            self.break_promise("hand-over", format!("{name} leads and is stopped without handing over"));
+            self.break_promise("hand-over", format!("the leader {name} is stopped without a leadership transfer"));
         }
     }
 
-    /// No step over a minor, none before the cluster version has moved.
+    /// Checks that no minor version is skipped, and that no rung starts before the cluster version has changed.
     fn check_rung(&mut self, no: MemberNo, to: ReleaseNo) {
         let live = self.members[no].data.applied().cluster_version;
         if live == UNDECIDED {
@@ -281,7 +289,7 @@ impl World {
         let next = self.rank(self.releases[to].version.minor());
         if next > at + 1 {
             let what = format!(
-                "{} is taken to {} while the cluster version is {}",
+                "{} is upgraded to {} while the cluster version is {}",
                 self.members[no].name,
                 self.releases[to].version,
                 self.members[no].data.applied().cluster_version
@@ -294,19 +302,19 @@ impl World {
         self.ladder.iter().position(|known| *known == minor).unwrap_or(0)
     }
 
-    /// A member that we brought this far ends on what its log holds.
+    /// Reports a violation when a member that a controller upgraded exits because it cannot read its log.
     pub fn check_log_readable(&mut self, no: MemberNo, release: ReleaseNo) {
         if self.promises.by_hand.contains(&true) {
             return;
         }
         let (member, version) = (&self.members[no], &self.releases[release].version);
-        let what = format!("{} starts {version}, and its log holds older entries than that reads", member.name);
+        let what = format!("{} starts {version}, which cannot read the old entries in its log", member.name);
         self.break_promise("log-readable", what);
     }
 
-    /// A member is about to write its data with a newer minor: the copy of what it was is there, and exact.
+    /// Checks that an exact copy of a member's data exists before a newer minor version first writes to it.
     pub fn check_first_start(&mut self, no: MemberNo, release: ReleaseNo) {
-        // Of a file that somebody else put there, see `check_start`.
+        // `check_start` covers a binary that was installed externally.
         if !self.promises.by_hand[no] {
             self.check_rung(no, release);
         }
@@ -322,17 +330,18 @@ impl World {
                 && point.data.term == member.data.term
         });
         if !exact {
-            let what = format!("{} starts {minor} and has no exact copy of its data from before", member.name);
+            let what = format!("{} starts {minor} without an exact copy of its previous data", member.name);
             self.break_promise("rollback-point", what);
         }
     }
 
-    /// The controller starts what lies there: what somebody put there before the plan was made, it knew.
+    /// Checks a start by the controller, which is responsible for any binary that was installed before the plan was
+    /// made.
     pub fn check_start(&mut self, no: MemberNo) {
         self.check_start_in_replacement(no);
         self.check_settings_belong(no);
         if self.promises.data_gone && !self.members[no].has_data {
-            let what = format!("{} is started with nothing, and a quorum has lost its data", self.members[no].name);
+            let what = format!("{} is started with no data after a quorum lost its data", self.members[no].name);
             self.break_promise("nothing-lost", what);
         }
         if let Some(release) = self.members[no].binary.filter(|_| !self.promises.replaced_since_plan[no]) {
@@ -340,7 +349,7 @@ impl World {
         }
     }
 
-    /// A fault of this host excuses what could not be done there.
+    /// Records that a host fault excuses work that could not be done there.
     pub fn excuse(&mut self, no: usize) {
         self.promises.excused[no] = true;
     }

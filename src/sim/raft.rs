@@ -1,69 +1,69 @@
-//! Raft as far as it matters here: each member's log, terms and votes, elections, replication and commit. What etcd does
-//! with a log that lost entries which were committed once (a copy from the past) is modeled as it was seen to do.
+//! A minimal model of raft: logs, terms, votes, elections, replication and commit. It also models how real etcd was
+//! observed to treat a log that has lost committed entries, such as a restored copy.
 
 use crate::sim::backups::Saved;
 use crate::sim::member::Member;
 use crate::sim::world::{MOST_MEMBERS, MemberNo, TICK, World};
 use crate::units::Minor;
 
-/// A follower that hears nothing for so long campaigns; a leader that reaches no quorum for so long steps down.
+/// A follower campaigns after this long without a leader, and a leader steps down after this long without a quorum.
 const ELECTION_TIMEOUT: u64 = 1000;
 
-/// The leader looks at all members' versions so often.
+/// The interval at which the leader checks all members' versions.
 pub const VERSION_LOOK_EVERY: u64 = 4000;
 
 /// The cluster version of a cluster that has none yet.
 pub const UNDECIDED: Minor = Minor::new(0, 0);
 
-/// The origin of data that a member began with nothing.
+/// The origin of the data of a member that started empty.
 pub const FRESH: u32 = u32::MAX;
 
-/// What an entry carries.
+/// The content of a log entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Payload {
     Nothing,
     Write(u32),
     ClusterVersion(Minor),
-    /// `downgrade enable` to this minor, or `cancel`.
+    /// `downgrade enable` to this minor version, or `downgrade cancel`.
     Downgrade(Option<Minor>),
 }
 
-/// One entry, with what the state is once it is applied.
+/// A log entry, and the state after it is applied.
 #[derive(Debug, Clone, Copy)]
 pub struct LogEntry {
     pub term: u32,
     pub payload: Payload,
     pub revision: u64,
-    /// Over all writes up to here: what `HashKV` tells.
+    /// A digest of all writes so far, which stands in for `HashKV`.
     pub digest: u64,
     pub cluster_version: Minor,
-    /// Where etcd was told to go down.
+    /// The target of the enabled downgrade.
     pub downgrade: Option<Minor>,
 }
 
-/// What is in a data directory.
+/// The contents of a data directory.
 #[derive(Debug, Clone, Default)]
 pub struct Data {
     pub log: Vec<LogEntry>,
     pub term: u32,
     pub vote: Option<MemberNo>,
-    /// How many entries are known to be committed.
+    /// The number of entries that are known to be committed.
     pub commit: usize,
-    /// The newest minor that has written to it.
+    /// The newest minor version that has written to this data.
     pub seen: Option<Minor>,
-    /// The oldest minor whose entries are in the log since the last raft snapshot, in the form that this minor writes.
+    /// The oldest minor version whose entry format is in the log since the last raft snapshot.
     pub oldest_form: Option<Minor>,
     /// The commit index at its newest raft snapshot. `None` once a member has written its attributes, which the log does not model.
     pub snapshot: Option<usize>,
-    /// The version of its storage, where a release that knows one runs on it.
+    /// The storage version, if the running release has one.
     pub storage: Option<Minor>,
-    /// Which replacement of the whole cluster's data it comes from; 0 where it has always been this member's.
+    /// The replacement that installed this data, or 0 if it was never replaced.
     pub origin: u32,
-    /// Members of two clusters do not talk to each other. 0 where no backup was restored.
+    /// The cluster's identity, or 0 if no backup was restored. Members of different clusters do not communicate.
     pub cluster: u32,
 }
 
-/// The state after no entry at all.
+/// Returns the state before any entry is applied.
 pub fn nothing_applied(minor: Minor) -> LogEntry {
     LogEntry { term: 0, payload: Payload::Nothing, revision: 1, digest: 0, cluster_version: minor, downgrade: None }
 }
@@ -84,12 +84,12 @@ impl Data {
         }
     }
 
-    /// Of a member that begins without any, in a cluster that does not know its version yet.
+    /// Returns the data of a member that starts empty, in a cluster that has no version yet.
     pub fn fresh() -> Self {
         Self { seen: None, origin: FRESH, ..Self::new(UNDECIDED) }
     }
 
-    /// Made of a backup: its state in one entry, as a member of a new cluster.
+    /// Returns data restored from a backup: its state as a single entry, in a new cluster.
     pub fn restored(saved: &Saved, cluster: u32, cluster_version: Minor) -> Self {
         let mut data = Self { seen: None, origin: cluster, cluster, ..Self::new(cluster_version) };
         data.log[0].revision = saved.revision;
@@ -97,13 +97,13 @@ impl Data {
         data
     }
 
-    /// A committed write of the past.
+    /// Appends a write that is already committed.
     pub fn put(&mut self, id: u32) {
         self.append(self.term, Payload::Write(id));
         self.commit = self.log.len();
     }
 
-    /// The state by what is committed.
+    /// Returns the state after all committed entries.
     pub fn applied(&self) -> LogEntry {
         self.log[self.commit - 1]
     }
@@ -127,12 +127,12 @@ impl Data {
         self.log.push(entry);
     }
 
-    /// Whether a voter with this log may vote for a candidate with that one.
+    /// Returns whether a voter with this log may vote for a candidate with the given log.
     fn is_not_ahead_of(&self, candidate: &Self) -> bool {
         (self.last().term, self.log.len()) <= (candidate.last().term, candidate.log.len())
     }
 
-    /// Digest of the writes up to a revision, where this log has come so far.
+    /// Returns the digest of the writes up to a revision, if the log has committed it.
     pub fn digest_at(&self, revision: u64) -> Option<u64> {
         let committed = &self.log[..self.commit];
         let at = committed.partition_point(|entry| entry.revision < revision);
@@ -146,15 +146,15 @@ pub enum Role {
     Leader,
 }
 
-/// What a process knows and a data directory does not.
+/// The in-memory raft state of a process.
 #[derive(Debug, Clone)]
 pub struct Node {
     pub role: Role,
     pub leader: Option<MemberNo>,
-    /// When it heard of its leader last; of a leader: when it reached a quorum last.
+    /// When a follower last heard from its leader, or when a leader last reached a quorum.
     pub heard: u64,
     election_due: u64,
-    /// Of a leader: how far each member is, by what it said.
+    /// On a leader, the index that each member has acknowledged.
     matched: [usize; MOST_MEMBERS],
     pub next_version_look: u64,
 }
@@ -172,13 +172,13 @@ impl Node {
     }
 }
 
-/// Copies what a follower lacks, at most `most` entries; returns how far the leader thinks that it is.
+/// Sends a follower up to `max_entries` missing entries, and returns the index that the follower acknowledges.
 fn replicate(from: &Data, to: &mut Data, most: usize) -> usize {
     let kept = to.commit;
     let agrees_on_committed = from.log.len() >= kept && from.log[kept - 1].term == to.log[kept - 1].term;
     if !agrees_on_committed {
-        // etcd never gives up an entry that it holds for committed: it answers that it has them, and the leader
-        // believes it. From then on the two differ, and nobody says so (a copy from the past leads to this).
+        // etcd never discards an entry that it considers committed. It acknowledges the entries, and the leader
+        // believes it. From then on the two logs differ silently. A restored copy causes this.
         for index in to.log.len()..from.log.len().min(to.log.len() + most) {
             let entry = from.log[index];
             to.append(entry.term, entry.payload);
@@ -203,7 +203,7 @@ fn replicate(from: &Data, to: &mut Data, most: usize) -> usize {
 }
 
 impl World {
-    /// Voters by the list of members, those of somebody else included.
+    /// Returns the number of listed voters, including any that were added externally.
     pub fn voters(&self) -> usize {
         self.members.len() + self.added_voters
     }
@@ -212,13 +212,13 @@ impl World {
         self.voters() / 2 + 1
     }
 
-    /// Who really leads: in the newest term.
+    /// Returns the true leader, which is the one with the newest term.
     pub fn leader(&self) -> Option<MemberNo> {
         let leads = |no: &MemberNo| self.members[*no].node().is_some_and(|node| node.role == Role::Leader);
         (0..self.members.len()).filter(leads).max_by_key(|&no| self.members[no].data.term)
     }
 
-    /// Whether messages get from one to the other.
+    /// Returns whether messages from one member reach the other.
     fn heard_by(&self, from: MemberNo, to: MemberNo) -> bool {
         let one_cluster = self.members[from].data.cluster == self.members[to].data.cluster;
         from == to || (one_cluster && self.now >= self.mute_until[from] && self.now >= self.deaf_until[to])
@@ -228,7 +228,7 @@ impl World {
         self.heard_by(one, other) && self.heard_by(other, one)
     }
 
-    /// One step of the whole cluster.
+    /// Advances the whole cluster by one tick.
     pub fn raft_tick(&mut self) {
         for no in 0..self.members.len() {
             if self.members[no].leads() {
@@ -242,7 +242,7 @@ impl World {
                     && node.election_due <= self.now
             });
             if due && self.campaign(no) {
-                // Its first message goes out before anybody else loses patience.
+                // Send its first heartbeat before another member times out.
                 self.lead(no);
                 break;
             }
@@ -265,7 +265,7 @@ impl World {
             let most = if slow { self.slow_rate } else { self.rate };
             let follower = &mut self.members[to];
             if follower.data.term > data.term {
-                // Its answer tells of a newer term.
+                // The follower's response carries a newer term.
                 if answers {
                     deposed = true;
                     newest_term = newest_term.max(follower.data.term);
@@ -309,7 +309,7 @@ impl World {
         }
     }
 
-    /// What a quorum has, and is of the leader's own term, is committed.
+    /// Commits the entries of the leader's term that a quorum has.
     fn commit(&self, data: &mut Data, matched: &[usize; MOST_MEMBERS]) {
         let mut far = *matched;
         far.sort_unstable_by(|a, b| b.cmp(a));
@@ -320,7 +320,7 @@ impl World {
         }
     }
 
-    /// A candidate asks all that it reaches for their votes. True when it leads then.
+    /// Has a candidate request votes from every member that it can reach. Returns whether it wins.
     pub fn campaign(&mut self, candidate: MemberNo) -> bool {
         let patience = self.rng.between(2, 10) * TICK;
         let now = self.now;
@@ -330,7 +330,7 @@ impl World {
         let (mut votes, mut count) = ([false; MOST_MEMBERS], 0);
         for (voter, vote) in votes.iter_mut().enumerate().take(self.members.len()) {
             let member = &self.members[voter];
-            // Who hears of a leader gives no vote: etcd's check-quorum.
+            // A member that has a live leader does not vote (etcd's check-quorum).
             let content = member.node().is_some_and(|node| {
                 node.leader.is_some() && node.leader != Some(candidate) && node.heard + ELECTION_TIMEOUT > now
             });
@@ -362,7 +362,7 @@ impl World {
         wins
     }
 
-    /// Who refuses a candidate of an old term tells it of the newer one.
+    /// Updates a candidate's term from the members that would reject it for being stale.
     fn learn_term(&mut self, candidate: MemberNo) {
         let reached = |no: &MemberNo| self.members[*no].takes_part() && self.talk(candidate, *no);
         let terms = (0..self.members.len()).filter(reached).map(|no| self.members[no].data.term);
@@ -376,7 +376,7 @@ impl World {
 
     fn take_over(&mut self, leader: MemberNo, term: u32) {
         for no in (0..self.members.len()).filter(|&no| no != leader) {
-            // Whoever led before learns of it at once where it can be reached; else when it reaches no quorum.
+            // The previous leader steps down immediately if it is reachable, and otherwise when it loses its quorum.
             let hears = self.heard_by(leader, no);
             if let Some(node) = self.members[no].node_mut().filter(|node| hears && node.role == Role::Leader) {
                 node.role = Role::Follower;
@@ -393,7 +393,7 @@ impl World {
             node.matched = [0; MOST_MEMBERS];
             node.next_version_look = now + phase;
         }
-        self.tell(|world| format!("{} leads in term {term}", world.members[leader].name));
+        self.tell(|world| format!("{} is the leader in term {term}", world.members[leader].name));
     }
 }
 

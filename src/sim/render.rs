@@ -15,14 +15,14 @@ use crate::sim::world::{MemberNo, World};
 use crate::spec::model::{Cluster, Runtime};
 use crate::units::{Bytes, ClusterId, MemberId, MemberName, RaftIndex, RaftTerm, Revision, Sha256, Version};
 
-/// Members that somebody adds have ids from here on.
+/// The first id for members that are added externally.
 const ADDED: u64 = 0xdead_0000;
 
 pub const ARCH: &str = "amd64";
 pub const BINARY: &str = "/usr/bin/etcd";
 pub const DATA_DIR: &str = "/var/lib/etcd";
 
-/// Keeps between two looks what is the same in both.
+/// Caches what does not change between observations.
 #[derive(Default)]
 pub struct Renderer {
     listed: Option<(crate::sim::promises::Listed, ListedMembers)>,
@@ -52,8 +52,8 @@ fn listed(world: &World) -> ListedMembers {
     own.chain(voters).chain(learners).collect()
 }
 
-/// etcd says that it is healthy when a write of its own gets through. Where exactly a quorum runs, and one of it still takes in
-/// what the leader has, none does.
+/// Returns whether a write can commit, which is etcd's health check. None can if exactly a quorum is running and one of
+/// its members is still catching up.
 fn gets_writes_through(world: &World) -> bool {
     let data = world.leader().map(|leader| &world.members[leader].data);
     !world.promises.replacing.is_open || data.is_some_and(|data| data.applied().term == data.term)
@@ -72,7 +72,7 @@ fn alarms(world: &World) -> Vec<Alarm> {
     alarm.into_iter().collect()
 }
 
-/// Everything that a member answers and that moves.
+/// Updates the facts that a member reports and that can change.
 fn refresh(world: &World, no: MemberNo, facts: &mut EtcdFacts) {
     let member = &world.members[no];
     let (Some(node), Some(release)) = (member.node(), member.runs().map(|release| &world.releases[release])) else {
@@ -160,7 +160,7 @@ impl Renderer {
         }
     }
 
-    /// One look at everything, for a plan.
+    /// Observes all hosts and members, for a plan.
     pub fn inventory(&mut self, world: &World, cluster: &Cluster) -> Inventory {
         let members = self.members(world);
         let hashes = hashes(world, cluster);
@@ -199,7 +199,7 @@ pub fn number_of(world: &World, name: &MemberName) -> Option<MemberNo> {
     world.members.iter().position(|member| member.name == *name)
 }
 
-/// What the declared comparison of data asks for: `HashKV` of all at one revision.
+/// Returns every member's `HashKV` at a common revision, if the spec enables the comparison.
 fn hashes(world: &World, cluster: &Cluster) -> Vec<Option<HashKv>> {
     let all: Vec<MemberNo> = (0..world.members.len()).filter(|&no| world.answers(no)).collect();
     let able = |no: &MemberNo| world.members[*no].runs().is_some_and(|release| world.releases[release].hash_kv);
@@ -214,7 +214,7 @@ fn hashes(world: &World, cluster: &Cluster) -> Vec<Option<HashKv>> {
     (0..world.members.len()).map(hash).collect()
 }
 
-/// As short as etcd's.
+/// Folds a digest to the 32 bits of etcd's hash.
 pub fn fold(digest: u64) -> u32 {
     u32::try_from((digest ^ (digest >> 32)) & u64::from(u32::MAX)).unwrap_or(0)
 }
@@ -295,7 +295,7 @@ fn unit(enabled: bool, active: bool) -> UnitFacts {
     }
 }
 
-/// Each restore makes another one.
+/// Returns the id of a cluster. Each restore creates a new one.
 fn cluster_id(number: u32) -> ClusterId {
     ClusterId(0xc0ff_ee00 + u64::from(number))
 }
@@ -371,7 +371,7 @@ fn facts(world: &World, no: MemberNo) -> MemberFacts {
             beside: None,
             file_system: "ext4".to_owned(),
             rollback_points: member.points.iter().map(|point| point_facts(world, member, point)).collect(),
-            // A note holds only strings, numbers, lists and maps with string keys: it always serializes.
+            // A marker contains only strings, numbers, lists and maps with string keys, so it always serializes.
             replacing: member.beside.note.as_ref().and_then(|note| serde_json::to_string(note).ok()),
             ran_since: member.beside.ran_since,
             not_put_in_place: false,

@@ -1,5 +1,5 @@
-//! What must be true where the data of a whole cluster is replaced: all or nothing, never a mix; nothing deleted; nobody
-//! started on data of a newer version; and once a quorum has served, what it took in stays.
+//! The invariants for replacing a whole cluster's data. The replacement is all or nothing, no data is deleted, no
+//! member starts on data from a newer version, and writes are kept once a quorum has served.
 
 use crate::plan::model::{Kind, Plan, Replacement, ReplacementKind, ReplacementPhase};
 use crate::sim::beside::run_number;
@@ -8,19 +8,19 @@ use crate::sim::member::Member;
 use crate::sim::render::number_of;
 use crate::sim::world::{MemberNo, World};
 
-/// Index, revision and digest of a state.
+/// The index, revision and digest of a state.
 pub type Mark = (usize, u64, u64);
 
-/// What is known, by the truth of the model, of the replacement in hand.
+/// The true state of the current replacement.
 #[derive(Debug, Clone)]
 pub struct Replacing {
-    /// No note says any more that some may have their old data.
+    /// Whether no marker file still says that some members may have their old data.
     pub is_replaced: bool,
-    /// Who serves meanwhile is stopped again, should the run be cut off: nothing is promised for what it takes in.
+    /// Whether members that serve now would be stopped again after an interruption. Their writes are not guaranteed.
     pub is_open: bool,
-    /// What all are to hold then: the newest of the copies, or the backup.
+    /// The state that all members must end up with: the newest copy, or the backup.
     pub goal: Option<Mark>,
-    /// The replacement whose first quorum has served, as far as all hosts were told.
+    /// The replacement whose first quorum has served, once all marker files record that.
     pub joined: Option<u32>,
 }
 
@@ -31,16 +31,17 @@ impl Default for Replacing {
 }
 
 impl World {
-    /// Writes the note beside a member's data.
+    /// Writes the marker file next to a member's data.
     pub fn mark(&mut self, no: MemberNo, note: Replacement) {
         self.members[no].beside.note = Some(note);
         self.members[no].beside.ran_since = false;
         self.note_phase_told();
     }
 
-    /// A note was written or removed.
+    /// Updates the replacement's state after a marker file was written or removed.
     pub fn note_phase_told(&mut self) {
-        // A restored cluster serves when it is started; copies of different times only once their first quorum has.
+        // A restored cluster serves as soon as it starts. Copies from different times serve only once their first
+        // quorum has.
         let serves = |note: &Replacement| match note.phase {
             ReplacementPhase::Replacing => false,
             ReplacementPhase::Starting => note.kind == ReplacementKind::Restore,
@@ -60,21 +61,20 @@ impl World {
         }
     }
 
-    /// Whoever leads when the first quorum has served holds what was to be kept.
+    /// Checks that the leader has the state to be kept, once the first quorum has served.
     fn check_goal_is_led(&mut self) {
         let Some((index, revision, digest)) = self.promises.replacing.goal else { return };
         let Some(leader) = self.leader() else { return };
         let entry = self.members[leader].data.log.get(index - 1);
         if !entry.is_some_and(|entry| entry.revision == revision && entry.digest == digest) {
-            let what = format!(
-                "{} leads, and does not hold revision {revision} as it was to be kept",
-                self.members[leader].name
-            );
+            let what =
+                format!("the leader {} lacks revision {revision}, which had to be kept", self.members[leader].name);
             self.break_promise("same-data", what);
         }
     }
 
-    /// From here on members are started: all have their new data. What was acknowledged before is lost, as it must be.
+    /// Checks that all members have their new data before any is started. Writes that were acknowledged earlier are
+    /// lost by design.
     fn check_all_replaced(&mut self) {
         let Some(id) = self.members.iter().find_map(|member| member.beside.note.as_ref()?.id.clone()) else { return };
         if let Some(goal) = self.promises.replacing.goal {
@@ -82,7 +82,7 @@ impl World {
             self.acknowledged = goal;
         }
         self.promises.data_gone = false;
-        // The list of members is in the data, as it was.
+        // The member list is part of the data, so it reverts too.
         (self.added_voters, self.added_learners) = (0, 0);
         self.moved = Default::default();
         let origin = self.members[0].data.origin;
@@ -91,12 +91,12 @@ impl World {
         };
         if let Some(member) = self.members.iter().find(|member| !is_in_place(member)) {
             let what =
-                format!("members are to be started, and the data of {} is not what {id} put in place", member.name);
+                format!("members are about to start, but the data of {} is not what {id} installed", member.name);
             self.break_promise("all-or-nothing", what);
         }
     }
 
-    /// A controller starts a member: while data is being replaced, nobody has the data of before.
+    /// Checks that no member still has its old data when a controller starts one during a replacement.
     pub fn check_start_in_replacement(&mut self, no: MemberNo) {
         let Some(id) = self.members[no].beside.note.as_ref().and_then(|note| note.id.clone()) else { return };
         let origin = self.members[no].data.origin;
@@ -105,7 +105,7 @@ impl World {
         let astray = self.members.iter().position(|member| member.has_data && !is_in_place(member));
         if let Some(other) = astray {
             let what = format!(
-                "{} is started on what {id} put in place, and {} has its data of before",
+                "{} is started on the data that {id} installed, but {} still has its old data",
                 self.members[no].name, self.members[other].name
             );
             self.break_promise("all-or-nothing", what);
@@ -113,16 +113,16 @@ impl World {
         let Some(release) = self.members[no].binary else { return };
         let minor = self.releases[release].version.minor();
         if self.members[no].has_data && self.members[no].data.applied().cluster_version > minor {
-            let what = format!("{} is started on {minor}, and its data is of a newer one", self.members[no].name);
+            let what = format!("{} is started on {minor}, but its data is from a newer version", self.members[no].name);
             self.break_promise("data-too-new", what);
         }
     }
 
-    /// A member's data is about to be moved aside.
+    /// Checks that a member's data is not moved aside again after the first quorum has served.
     pub fn check_not_joined(&mut self, no: MemberNo, id: &str) {
         if self.promises.replacing.joined == Some(run_number(id)) && self.members[no].has_run {
             let what =
-                format!("the data of {} is replaced again, after the first quorum has served", self.members[no].name);
+                format!("the data of {} is replaced again after the first quorum has served", self.members[no].name);
             self.break_promise("kept-once-served", what);
         }
     }
@@ -161,22 +161,21 @@ impl Sim {
         }
     }
 
-    /// All members of the replacement serve: they hold the same, with all that was to be kept, and what they had before lies
-    /// aside.
+    /// Checks a finished replacement: all members have the state to be kept, and their old data was moved aside.
     pub(super) fn check_replaced(&mut self, plan: &Plan) {
         if plan.replacement().is_none() {
             return;
         }
         let Some((index, revision, digest)) = self.world.promises.replacing.goal else { return };
         let kept = |no: MemberNo| {
-            // What it lacks still, it takes from the others.
+            // A member that is still behind will catch up from the others.
             let entry = self.world.members[no].data.log.get(index - 1);
             entry.is_none_or(|entry| entry.revision == revision && entry.digest == digest)
         };
         let promise = if plan.kind == Kind::Restore { "as-in-backup" } else { "same-data" };
         if let Some(no) = (0..self.world.members.len()).find(|&no| !kept(no)) {
             let what = format!(
-                "all is said to be done, and {} does not hold revision {revision} as it was to be kept",
+                "the run reports success, but {} lacks revision {revision}, which had to be kept",
                 self.world.members[no].name
             );
             self.world.break_promise(promise, what);
@@ -189,7 +188,7 @@ impl Sim {
                 .any(|(id, data)| run_number(id) == run && data.log.len() == length && data.last().digest == digest)
         };
         if let Some(no) = (0..self.world.members.len()).find(|&no| !lies_aside(no)) {
-            let what = format!("the data that {} had before is not there any more", self.world.members[no].name);
+            let what = format!("the old data of {} is gone", self.world.members[no].name);
             self.world.break_promise("kept-aside", what);
         }
         self.counts.replaced += 1;

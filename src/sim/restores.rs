@@ -1,5 +1,5 @@
-//! The life of a seed about a restore: a backup, writes since, perhaps an upgrade, perhaps a disaster; then faults,
-//! controllers that die, and a person who restores the whole cluster.
+//! The restore trial. A backup is followed by writes, and possibly an upgrade or a disaster. Then faults occur,
+//! controllers die, and the operator restores the whole cluster.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +13,7 @@ use crate::units::{Bytes, Revision};
 const BACKUP: &str = "backup-1";
 
 impl Sim {
-    /// Returns the rules that refused the way, where it was refused.
+    /// Runs a whole restore trial. Returns the rules that refused the restore, if any.
     pub(super) fn live_through_a_restore(&mut self) -> Vec<String> {
         self.declare(0);
         if self.until_done().is_err() {
@@ -27,7 +27,7 @@ impl Sim {
                 Ok(false) => self.counts.refused += 1,
                 Err(_) => return Vec::new(),
             }
-            // Back to what was there before, or into the new version.
+            // Restore to either the previous version or the new one.
             let into = self.world.rng.pick(&[0, 0, 1]);
             self.declare(into);
         }
@@ -38,7 +38,7 @@ impl Sim {
         for fuse in std::mem::take(&mut self.scenario.fuses) {
             self.fuse = fuse;
             if self.world.rng.percent(15) {
-                // On another machine, nothing lies packed.
+                // Simulate a different controller machine, which has no packed data.
                 self.packed.clear();
             }
             let command = match self.world.rng.below(10) {
@@ -66,7 +66,7 @@ impl Sim {
             return refusals.iter().map(|refusal| refusal.rule.clone()).collect();
         }
         if self.world.rng.percent(30) {
-            // It is a cluster like any other.
+            // A restored cluster must work like any other.
             let _done = self.until_done();
         }
         Vec::new()
@@ -84,7 +84,7 @@ impl Sim {
         });
     }
 
-    /// Why a person restores: nothing at all, members that are gone, data that is gone.
+    /// Applies the reason for the restore: none, stopped members, or lost data.
     fn disaster(&mut self) {
         let kind = self.world.rng.below(4);
         let mut lost = 0;
@@ -104,7 +104,7 @@ impl Sim {
         self.world.tell(|_| format!("disaster {kind}"));
     }
 
-    /// What is known of the backup, as the controller's own examination of it says.
+    /// Returns the backup as the controller's inspection would describe it.
     pub(super) fn source(&self) -> Option<RestoreSource> {
         let saved = self.saved?;
         let release = &self.world.releases[saved.version];
@@ -133,7 +133,7 @@ impl Sim {
         })
     }
 
-    /// Where somebody has put another binary in place and it runs, a person puts that right, as the failure says.
+    /// Restores the declared binary where another was installed externally, as the failure's hint says.
     fn put_binaries_right(&mut self) {
         let declared = Some(self.world.declared);
         for no in 0..self.world.members.len() {
@@ -146,7 +146,7 @@ impl Sim {
         }
     }
 
-    /// After the faults: `restore` again finishes. False where the way is refused for what it is.
+    /// Repeats `restore` after the faults are over, until it finishes. Returns false if it is permanently refused.
     fn until_restored(&mut self) -> Result<bool, Halt> {
         self.last = None;
         let mut begin = Begin::GoOn;
@@ -164,7 +164,8 @@ impl Sim {
                     return Ok(false);
                 }
                 Applied::Refused(refusals) => {
-                    // Begun anew and cut off while the hosts were told: some know of the one, some of the other.
+                    // A restore from scratch was interrupted while writing the marker files, so the hosts name
+                    // different restores.
                     if refusals.iter().any(|refusal| refusal.fix.contains("-anew")) {
                         begin = Begin::Anew;
                     }
@@ -178,8 +179,7 @@ impl Sim {
                 | Applied::Ended(_) => {}
             }
         }
-        self.world
-            .break_promise("finishes", format!("the work is not done after {} times `restore`", super::MOST_TRIES));
+        self.world.break_promise("finishes", format!("the work is not done after {} restores", super::MOST_TRIES));
         Err(Halt::Broken)
     }
 }

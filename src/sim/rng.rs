@@ -1,6 +1,6 @@
-//! Chance from a seed: the same seed gives the same numbers on every machine and in every build.
+//! A seeded random number generator that gives the same numbers on every machine and in every build.
 
-/// SplitMix64: small, quick, and good enough to draw faults by.
+/// SplitMix64, which is small, fast, and good enough for drawing faults.
 #[derive(Debug, Clone)]
 pub struct Rng {
     state: u64,
@@ -8,7 +8,7 @@ pub struct Rng {
 
 impl Rng {
     pub fn new(seed: u64) -> Self {
-        // Neighbouring seeds are to have nothing in common.
+        // Mix the seed, so that adjacent seeds are unrelated.
         let mut rng = Self { state: seed ^ 0x9e37_79b9_7f4a_7c15 };
         rng.next();
         rng.next();
@@ -23,7 +23,7 @@ impl Rng {
         z ^ (z >> 31)
     }
 
-    /// One of 0 to `bound - 1`; 0 where there is nothing to choose from.
+    /// Returns a number from 0 to `bound - 1`, or 0 if `bound` is 0.
     pub fn below(&mut self, bound: u64) -> u64 {
         if bound == 0 { 0 } else { self.next() % bound }
     }
@@ -32,7 +32,7 @@ impl Rng {
         usize::try_from(self.below(bound as u64)).unwrap_or(0)
     }
 
-    /// Both ends included.
+    /// Returns a number from `low` to `high`, inclusive.
     pub fn between(&mut self, low: u64, high: u64) -> u64 {
         low + self.below(high.saturating_sub(low) + 1)
     }
@@ -41,7 +41,7 @@ impl Rng {
         self.below(100) < chance
     }
 
-    /// One of a list that is not empty.
+    /// Returns a random element of a non-empty list.
     pub fn pick<T: Copy>(&mut self, from: &[T]) -> T {
         from[self.index(from.len())]
     }

@@ -232,7 +232,7 @@ impl Installer for SimMember<'_> {
         version: &Version,
     ) -> Result<Kept, RuntimeError> {
         let no = self.no;
-        let copied = self.change("keep the old binary", |world| {
+        let copied = self.change("save the old binary", |world| {
             let old = world.members[no].runs().filter(|runs| world.releases[*runs].digest == digest);
             world.keep(no, old.ok_or(Refusal::Digest)?)
         });
@@ -241,7 +241,7 @@ impl Installer for SimMember<'_> {
 
     async fn find_kept(&self, digest: Sha256, store: &str, version: &Version) -> Result<Option<String>, RuntimeError> {
         let no = self.no;
-        let is_kept = self.query("find a kept binary", |run| {
+        let is_kept = self.query("find a saved binary", |run| {
             let world = &run.sim.world;
             world.release_of(digest).is_some_and(|release| world.members[no].has_in_store(release))
         });
@@ -315,7 +315,7 @@ impl Installer for SimMember<'_> {
 
     async fn swap_back(&self, back: &SwapBack) -> Result<SwapState, RuntimeError> {
         let no = self.no;
-        self.change("put the old binary back", |world| {
+        self.change("restore the old binary", |world| {
             let (old, new) = (world.release_of(back.old), world.release_of(back.new));
             let member = &mut world.members[no];
             member.prepared = None;

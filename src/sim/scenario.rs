@@ -1,5 +1,5 @@
-//! A scenario: what a seed is about. Which cluster, which way up, how careful the spec is, what goes wrong and when, and
-//! where the controllers die.
+//! The scenario that a seed selects: the cluster, the upgrade path, the spec's settings, the faults and their timing,
+//! and where the controllers die.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -21,17 +21,17 @@ use crate::spec::model::{
 };
 use crate::units::{Bytes, MemberName, Minor, Sha256, Span, Version};
 
-/// The data directory of every member.
+/// The size of every member's data directory.
 pub const DATA_SIZE: Bytes = Bytes::mebi(169);
 
-/// What is known of etcd: the real thing, read once.
+/// The real built-in knowledge, parsed once.
 pub static KNOWLEDGE: LazyLock<Knowledge> = LazyLock::new(|| match Knowledge::embedded() {
     Ok(knowledge) => knowledge,
-    // The tests of `knowledge` read the same files: a binary where this fails is never shipped.
-    Err(error) => panic!("the built-in knowledge cannot be read: {error}"),
+    // The tests of `knowledge` parse the same files, so a binary in which this fails is never shipped.
+    Err(error) => panic!("cannot parse the built-in knowledge: {error}"),
 });
 
-/// Of each minor that has more than one patch: an older one, and the latest.
+/// An older patch release and the latest one, for each minor version that has more than one.
 static LINES: LazyLock<Vec<[Release; 2]>> = LazyLock::new(|| {
     let line = |minor: &Minor| {
         let latest = KNOWLEDGE.latest(*minor)?.clone();
@@ -59,36 +59,36 @@ fn release(version: &Version) -> Release {
     }
 }
 
-/// How much goes wrong.
+/// Whether faults are injected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Weather {
-    /// Faults, crashes of the controller, second controllers.
+    /// Faults, controller crashes and concurrent controllers.
     Rough,
-    /// Nothing goes wrong.
+    /// No faults.
     Calm,
 }
 
 pub struct Scenario {
     pub cluster: Cluster,
-    /// What is declared, one after the other.
+    /// The versions that are declared, in order.
     pub targets: Vec<ReleaseNo>,
-    /// For each release.
+    /// One pin for each release.
     pub pins: Vec<ReleasePin>,
-    /// After so many instructions the controller of the upgrade dies, before what the seed is about begins.
+    /// The instruction at which the controller dies in the upgrade that precedes a rollback trial.
     pub upgrade_dies_at: Option<u32>,
-    /// Faults that come only once that begins.
+    /// Faults that start only with the rollback or restore.
     pub later_faults: Vec<Fault>,
-    /// For each attempt while faults go on: after how many instructions the controller dies.
+    /// For each attempt while faults are active, the instruction at which the controller dies.
     pub fuses: Vec<Option<u32>>,
-    /// Whether plans are saved, and applied later.
+    /// Whether plans are saved and applied later.
     pub saves_plans: bool,
-    /// Whether the backup has v2 keys beside those of v3.
+    /// Whether the backup has v2 keys as well as v3 keys.
     pub saves_v2: bool,
     /// Whether systemd runs the members.
     pub is_supervised: bool,
 }
 
-/// Draws everything.
+/// Draws a scenario and its initial world.
 pub fn draw(seed: u64, weather: Weather, history: bool, work: Work) -> (Scenario, World) {
     let mut rng = Rng::new(seed);
     let climbs = work == Work::Climb;
@@ -152,22 +152,22 @@ pub fn draw(seed: u64, weather: Weather, history: bool, work: Work) -> (Scenario
     )
 }
 
-/// Whether a swap of the binary leads back over the rung above this line. The model has one list of members for good: a rung
-/// whose way back is to leave the cluster and to join it again is not drawn.
+/// Returns whether a binary swap can roll back the rung from this minor version. The model has a fixed member list, so
+/// rungs that roll back by leaving and rejoining the cluster are not drawn.
 fn leads_back(at: usize) -> bool {
     let minor = |at: usize| Some(LINES.get(at)?[1].version.minor());
     let rung = minor(at).zip(minor(at + 1)).and_then(|(from, to)| KNOWLEDGE.rung(from, to));
     rung.is_some_and(|rung| rung.rollback.mixed == MixedRollback::SwapBinary)
 }
 
-/// Two neighbouring minors, where members can be put back.
+/// Draws two adjacent minor versions between which members can be rolled back.
 fn one_rung(rng: &mut Rng) -> (Vec<Release>, Vec<ReleaseNo>) {
     let starts: Vec<usize> = (0..LINES.len() - 1).filter(|at| leads_back(*at)).collect();
     let start = starts[rng.index(starts.len())];
     (vec![LINES[start][1].clone(), LINES[start + 1][1].clone()], vec![1])
 }
 
-/// The releases of a way down, the lowest first: the members run the last one, and the first is declared.
+/// Draws the releases of a downgrade, lowest first. The members run the last one, and the first is declared.
 fn ladder_down(rng: &mut Rng) -> (Vec<Release>, Vec<ReleaseNo>) {
     let minor = |at: &usize| LINES[*at][1].version.minor();
     let leads_down = |at: &usize| KNOWLEDGE.rung_down_from(minor(at)).is_some();
@@ -180,7 +180,7 @@ fn ladder_down(rng: &mut Rng) -> (Vec<Release>, Vec<ReleaseNo>) {
     (LINES[lowest..=start].iter().map(|[_, latest]| latest.clone()).collect(), vec![0])
 }
 
-/// The releases of the way, the one that runs first, and what is declared one after the other.
+/// Draws the releases of an upgrade path, starting with the running one, and the versions to declare in order.
 fn ladder(rng: &mut Rng, climbs: bool) -> (Vec<Release>, Vec<ReleaseNo>) {
     let start = rng.index(LINES.len());
     let [older, latest] = &LINES[start];
@@ -223,7 +223,7 @@ fn cluster(rng: &mut Rng, members: usize, declared: &Version) -> Cluster {
         unit: None,
     };
     Cluster {
-        // A constant that is a name.
+        // The constant is a valid name.
         name: "prod".parse().unwrap_or_else(|_| unreachable!()),
         version: declared.clone(),
         via: BTreeMap::new(),
@@ -269,7 +269,7 @@ fn cluster(rng: &mut Rng, members: usize, declared: &Version) -> Cluster {
 }
 
 fn name(number: usize) -> MemberName {
-    // The letter m and digits are a name.
+    // The letter m followed by digits is a valid name.
     format!("m{}", number + 1).parse().unwrap_or_else(|_| unreachable!())
 }
 
@@ -295,7 +295,7 @@ fn world(
     let systemd = matches!(cluster.runtime, Runtime::Systemd(_));
     let points = &cluster.rollback_points;
     let mut data = Data::new(minor);
-    // No raft snapshot since it came up from the minor before.
+    // There has been no raft snapshot since the upgrade from the previous minor version.
     data.oldest_form = KNOWLEDGE.previous_minor(minor).or(Some(minor));
     for id in 1..=rng.between(2, 30) {
         data.put(u32::try_from(id).unwrap_or(0));
@@ -355,7 +355,7 @@ fn world(
     for no in 0..members {
         world.start(no);
     }
-    // Time enough for a start, an election, and one look at the versions.
+    // Enough time for a start, an election and one version check.
     world.pass(80 * TICK);
     world
 }

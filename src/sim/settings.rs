@@ -1,4 +1,5 @@
-//! The file that sets a member's options, in the model: what `execute/settings.rs` does to it, and what a binary makes of it.
+//! The model of the file that sets a member's options: how `execute/settings.rs` rewrites it, and how a binary reacts
+//! to it.
 
 use crate::knowledge::{FlagKind, FlagState, Replacement, Rung};
 use crate::observe::inventory::OptionFact;
@@ -11,16 +12,16 @@ use crate::sim::scenario::KNOWLEDGE;
 use crate::sim::world::{MemberNo, Release, ReleaseNo, World};
 use crate::units::{Minor, Version};
 
-/// On every host.
+/// The path on every host.
 const FILE: &str = "/etc/etcd/args";
 
-/// Other numbers than those that the rest of a seed is drawn by.
+/// Gives the settings a random stream that is separate from the rest of the scenario.
 const SALT: u64 = 0x5e77_1465;
 
-/// What lies on a member's host.
+/// The settings files on a member's host.
 #[derive(Debug, Clone, Default)]
 pub struct Settings {
-    /// One argument a line.
+    /// One argument per line.
     pub text: String,
     pub kept: Vec<KeptSettings>,
 }
@@ -38,26 +39,26 @@ impl Settings {
         Sources { args: self.args(), environment: Vec::new() }.options(None, &KNOWLEDGE)
     }
 
-    /// An option that a version does not know.
+    /// Returns an option that the version does not know, if there is one.
     pub fn unknown_to(&self, version: &Version) -> Option<String> {
         let is_absent = |name: &str| matches!(KNOWLEDGE.flag_state(name, version), FlagState::Absent { .. });
         self.options().into_iter().map(|option| option.name).find(|name| is_absent(name))
     }
 }
 
-/// Whether a binary of this minor, started with these arguments, bears a cluster of that one: it is told to by an option, and that is
-/// the next minor.
+/// Returns whether a binary of `minor` accepts a cluster at `cluster_version` with these arguments. That requires the
+/// compatibility option, and a cluster at the next minor version.
 pub fn bears<'a>(mut args: impl Iterator<Item = &'a str>, minor: Minor, cluster_version: Minor) -> bool {
     let option = KNOWLEDGE.rung(minor, cluster_version).and_then(Rung::borne_by);
     option.is_some_and(|option| args.any(|arg| arg == format!("--{option}=true")))
 }
 
-/// The same, of what a step makes of them.
+/// Like [`bears`], for the arguments after a step's settings change.
 pub fn will_bear(change: Option<&SettingsChange>, minor: Minor, cluster_version: Minor) -> bool {
     change.is_some_and(|change| bears(change.args.iter().map(String::as_str), minor, cluster_version))
 }
 
-/// Some options that the first release knows and a later one does not; often none.
+/// Draws some options that the first release knows and a later one does not. Often draws none.
 pub fn draw(seed: u64, releases: &[Release]) -> String {
     let mut rng = Rng::new(seed ^ SALT);
     let Some(first) = releases.first().filter(|_| rng.percent(60)) else { return String::new() };
@@ -87,7 +88,7 @@ pub fn draw(seed: u64, releases: &[Release]) -> String {
     text
 }
 
-/// An option that the last release knows, and the first one by an older name alone; often none.
+/// Draws an option that the highest release knows, and the lowest knows only by an older name. Often draws none.
 pub fn draw_for_descent(seed: u64, releases: &[Release]) -> String {
     let mut rng = Rng::new(seed ^ SALT);
     let [lowest, .., highest] = releases else { return String::new() };
@@ -140,7 +141,7 @@ impl World {
         Ok(SettingsState::Changed)
     }
 
-    /// A controller starts a member: its binary knows every option that its files set.
+    /// Checks that a member's binary knows every option in its files when a controller starts it.
     pub(super) fn check_settings_belong(&mut self, no: MemberNo) {
         let member = &self.members[no];
         let Some(release) = member.binary.filter(|_| !self.promises.by_hand[no]) else { return };
@@ -151,7 +152,7 @@ impl World {
         }
     }
 
-    /// What a server does with an option that it does not know.
+    /// Returns whether the server exits on an unknown option.
     pub(super) fn ends_on_its_options(&self, no: MemberNo, release: ReleaseNo) -> bool {
         self.members[no].settings.unknown_to(&self.releases[release].version).is_some()
     }

@@ -1,4 +1,4 @@
-//! The simulation, run: fixed seeds, fresh ones as time allows, and each promise broken once.
+//! Runs the simulation with fixed seeds, with fresh seeds as time allows, and with each mutation.
 
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
@@ -7,10 +7,10 @@ use crate::sim::world::refuses_data;
 use crate::sim::{Counts, Mutation, Trial, Weather, Work};
 use crate::units::Minor;
 
-/// Seeds that are run always.
+/// The number of seeds that always run.
 const FIXED: u64 = 250;
 
-/// Seeds that found something once: each stays.
+/// Regression seeds, each of which once found a bug in an upgrade.
 #[rustfmt::skip]
 const REMEMBERED: [u64; 51] = [
     548, 933, 968, 1564, 2459, 2854, 3404, 4155, 4322, 5962, 8045, 8068, 8743, 10_133, 10_557, 18_071, 19_539,
@@ -20,13 +20,13 @@ const REMEMBERED: [u64; 51] = [
     1_796_064_115_000_860, 1_796_108_319_008_937,
 ];
 
-/// The same, of climbs.
+/// Regression seeds for multi-version upgrades.
 const REMEMBERED_CLIMBS: [u64; 3] = [43_514, 44_709, 58_261];
 
-/// Seeds of rollbacks and of restores that are run always.
+/// The number of seeds that always run for rollbacks, restores and downgrades.
 const FIXED_BACK: u64 = 120;
 
-/// The same as above, of rollbacks and of restores.
+/// Regression seeds for rollbacks and restores.
 #[rustfmt::skip]
 const REMEMBERED_ROLLBACKS: [u64; 16] = [
     0, 65, 177, 2378, 2718, 3634, 7069, 11_106, 12_140, 20_055, 21_375, 5_000_526, 5_053_380, 5_059_797, 7_018_012,
@@ -37,23 +37,23 @@ const REMEMBERED_RESTORES: [u64; 10] = [
     22, 60, 5_008_745, 5_013_893, 5_014_202, 5_024_572, 5_027_750, 7_019_881, 7_021_126, 7_023_519,
 ];
 
-/// The same, of ways down.
+/// Regression seeds for downgrades.
 #[rustfmt::skip]
 const REMEMBERED_DESCENTS: [u64; 13] = [
     283, 546, 17_199, 5_000_631, 5_001_363, 5_001_837, 5_003_850, 6_011_945, 6_040_245, 7_020_496, 91_002_093,
     1_796_064_101_000_060, 1_796_064_103_000_216,
 ];
 
-/// So many seeds are run once for each instruction of their first controller.
+/// The number of seeds that are run once for each instruction of their first controller.
 const CRASHED: usize = 3;
 
-/// Fresh seeds are run for so long, unless `QUORATE_SIM_SECONDS` says otherwise.
+/// How long fresh seeds run, unless `QUORATE_SIM_SECONDS` is set.
 const FRESH: Duration = Duration::from_secs(5);
 
-/// A mutation that is not found in so many seeds is not found.
+/// A mutation counts as undetected after this many seeds.
 const MOST_SEEDS: u64 = 4_000;
 
-/// Of mutations that only a late seed finds: one that did. Where it no longer does, all are tried.
+/// A seed that detects each mutation that early seeds miss. If it stops working, all seeds are tried.
 const FOUND_LATE: [(&str, u64); 10] = [
     ("no-quorum-gate", 30),
     ("no-health-gate", 30),
@@ -67,7 +67,7 @@ const FOUND_LATE: [(&str, u64); 10] = [
     ("stop-while-down", 359),
 ];
 
-/// And they are about something: rungs are completed, members put back, controllers die, ways are refused.
+/// Also checks that the seeds exercise completed rungs, rolled-back members, controller deaths and refusals.
 #[test]
 fn fixed_seeds_keep_every_promise() {
     let mut total = [0; 5];
@@ -76,36 +76,36 @@ fn fixed_seeds_keep_every_promise() {
         let each = [counts.completed, counts.deaths, counts.put_back, counts.refused, counts.points_put_back];
         total.iter_mut().zip(each).for_each(|(sum, one)| *sum += one);
     }
-    assert!(total.iter().all(|sum| *sum > 2), "completed, deaths, put back, refused, points: {total:?}");
+    assert!(total.iter().all(|sum| *sum > 2), "completed, deaths, rolled back, refused, points: {total:?}");
 }
 
-/// Several minors declared at once: the same promises, rung by rung.
+/// The same invariants hold for every rung of a multi-version upgrade.
 #[test]
 fn climbs_keep_every_promise() {
     let mut rungs = 0;
     for seed in (0..FIXED).chain(REMEMBERED_CLIMBS) {
         rungs += keeps_promises_of(Work::Climb, seed).rungs;
     }
-    assert!(u64::from(rungs) > FIXED / 2, "{rungs} rungs in {FIXED} climbs");
+    assert!(u64::from(rungs) > FIXED / 2, "only {rungs} rungs in {FIXED} multi-version upgrades");
 }
 
-/// Back from upgrades that were cut off, or completed: one by one, or all by their rollback points.
+/// Rolls back interrupted and completed upgrades, member by member or to the rollback points.
 #[test]
 fn rollbacks_keep_every_promise() {
     let seeds = (0..FIXED_BACK).chain(REMEMBERED_ROLLBACKS);
     let replaced: u32 = seeds.map(|seed| keeps_promises_of(Work::Rollback, seed).replaced).sum();
-    assert!(u64::from(replaced) > FIXED_BACK / 10, "all members' data put back {replaced} times only");
+    assert!(u64::from(replaced) > FIXED_BACK / 10, "only {replaced} rollbacks to rollback points");
 }
 
-/// Whole clusters from a backup.
+/// Restores whole clusters from a backup.
 #[test]
 fn restores_keep_every_promise() {
     let seeds = (0..FIXED_BACK).chain(REMEMBERED_RESTORES);
     let replaced: u32 = seeds.map(|seed| keeps_promises_of(Work::Restore, seed).replaced).sum();
-    assert!(u64::from(replaced) > FIXED_BACK / 2, "restored {replaced} times only");
+    assert!(u64::from(replaced) > FIXED_BACK / 2, "only {replaced} restores");
 }
 
-/// One or two minors down, gone on with, and gone back up in the middle.
+/// Downgrades by one or two minor versions, including resumed and reversed downgrades.
 #[test]
 fn descents_keep_every_promise() {
     let seeds = (0..FIXED_BACK).chain(REMEMBERED_DESCENTS);
@@ -115,23 +115,23 @@ fn descents_keep_every_promise() {
         let each = [counts.completed, counts.swapped_back, counts.deaths];
         total.iter_mut().zip(each).for_each(|(sum, one)| *sum += one);
     }
-    assert!(total.iter().all(|sum| u64::from(*sum) > FIXED_BACK / 3), "completed, taken down, deaths: {total:?}");
+    assert!(total.iter().all(|sum| u64::from(*sum) > FIXED_BACK / 3), "completed, downgraded, deaths: {total:?}");
 }
 
-/// What happened on the way.
+/// Runs a seed and returns its counts. Panics with the history if an invariant is violated.
 #[track_caller]
 fn keeps_promises_of(work: Work, seed: u64) -> Counts {
     let trial = Trial { work, ..Trial::new(seed) };
     let report = trial.run();
     if let Some(broken) = report.broken {
         let story = Trial { history: true, ..trial }.run().history.join("\n");
-        let broken = format!("{work:?}, seed {seed}, breaks {}: {}", broken.promise, broken.what);
+        let broken = format!("{work:?}, seed {seed}, violates {}: {}", broken.promise, broken.what);
         panic!("{broken}\n\n{story}\n\n{broken}");
     }
     report.counts
 }
 
-/// What fails is printed with its seed: it fails again with `--seed`.
+/// A failure prints its seed, which reproduces it with `--seed`.
 #[test]
 fn fresh_seeds_keep_every_promise() {
     let asked = std::env::var("QUORATE_SIM_SECONDS").ok().and_then(|text| text.parse().ok());
@@ -148,16 +148,16 @@ fn fresh_seeds_keep_every_promise() {
         }
         tried += 1;
     }
-    println!("{tried} fresh seeds from {first} on");
+    println!("{tried} fresh seeds starting at {first}");
 }
 
-/// No faults but one: the controller is killed, once at each of its instructions in turn. The next `apply` finishes.
+/// Kills the controller once at each of its instructions, with no other faults. The next `apply` must finish.
 #[test]
 fn a_controller_may_die_at_every_instruction() {
     dies_at_every_instruction(Work::Upgrade, CRASHED, |counts| counts.completed > 0);
 }
 
-/// The same while members are put back one by one, and while the data of all of them is: `rollback` again finishes.
+/// The same for both kinds of rollback, member by member and to the rollback points. The next `rollback` must finish.
 #[test]
 fn a_controller_may_die_at_every_instruction_of_a_rollback() {
     dies_at_every_instruction(Work::Rollback, 1, |counts| counts.swapped_back > 1);
@@ -192,7 +192,7 @@ fn dies_at_every_instruction(work: Work, seeds: usize, is_wanted: impl Fn(&Count
             }
             instruction += 1;
         }
-        assert!(instruction > 20, "seed {seed} has {instruction} instructions only");
+        assert!(instruction > 20, "seed {seed} has only {instruction} instructions");
     }
 }
 
@@ -204,29 +204,29 @@ fn a_seed_tells_the_same_story_each_time() {
     }
 }
 
-/// A simulation that does not see a promise broken would be no proof that none is.
+/// A simulation that cannot detect a violation would prove nothing.
 #[test]
 fn every_mutation_is_found() {
     for mutation in Mutation::ALL {
-        // Whatever else it breaks on the way: one of the promises that it is about is seen broken.
+        // One of the mutation's own invariants must be violated, whatever else it breaks.
         let is_found = |seed: &u64| {
             let trial = Trial { mutation: Some(*mutation), work: mutation.work(), ..Trial::new(*seed) };
             trial.run().broken.is_some_and(|broken| mutation.found_by().contains(&broken.promise))
         };
         let found_before = FOUND_LATE.iter().filter(|(name, _)| *name == mutation.name()).map(|(_, seed)| *seed);
         let found = found_before.chain(0..MOST_SEEDS).find(is_found);
-        // With --nocapture: what FOUND_LATE is made of anew when seeds have come to mean other runs.
+        // Run with --nocapture to regenerate [`FOUND_LATE`] when the meaning of the seeds has changed.
         println!("(\"{}\", {}),", mutation.name(), found.unwrap_or(MOST_SEEDS));
         assert!(
             found.is_some(),
-            "not found in {MOST_SEEDS} seeds: {}, which breaks {:?}",
+            "not detected in {MOST_SEEDS} seeds: {}, which should violate {:?}",
             mutation.what(),
             mutation.found_by()
         );
     }
 }
 
-/// The model's guard at a start is the knowledge's, which `knowledge::tests::guards` tries on real binaries.
+/// The model's startup check matches the knowledge, which `knowledge::tests::guards` tests against real binaries.
 #[test]
 fn an_older_binary_starts_in_the_model_where_a_real_one_does() {
     let knowledge = Knowledge::embedded().unwrap();

@@ -1,11 +1,11 @@
-//! The life of a seed about a rollback: an upgrade that is cut off somewhere, or completed; then faults, controllers that die,
-//! and a person who goes back, or thinks better of it.
+//! The rollback trial. An upgrade is interrupted or completed. Then faults occur, controllers die, and the operator
+//! rolls back or resumes the upgrade.
 
 use crate::sim::controller::{Applied, Halt, Sim};
 use crate::sim::world::TICK;
 
 impl Sim {
-    /// Returns the rules that refused the way, where it was refused.
+    /// Runs a whole rollback trial. Returns the rules that refused the rollback, if any.
     pub(super) fn live_through_a_rollback(&mut self) -> Vec<String> {
         if let Some(refused) = self.upgrade_undisturbed() {
             return refused;
@@ -42,7 +42,8 @@ impl Sim {
         Vec::new()
     }
 
-    /// Only its controller may die. `Some`: the way up is refused for what it is, or a promise was broken.
+    /// Runs the upgrade without faults, although its controller may die. Returns `Some` if the upgrade is refused or an
+    /// invariant is violated.
     fn upgrade_undisturbed(&mut self) -> Option<Vec<String>> {
         let target = self.scenario.targets[0];
         self.declare(target);
@@ -63,7 +64,8 @@ impl Sim {
         }
     }
 
-    /// The faults of this seed begin now; a binary that turns out bad is the one that is put on hosts now.
+    /// Activates the seed's faults. A bad-binary fault may now affect the old release, which the hosts are about to
+    /// get.
     pub(super) fn let_faults_loose(&mut self) {
         let by_now = self.world.instructions;
         self.world.faults =
@@ -73,13 +75,13 @@ impl Sim {
         }
     }
 
-    /// After the faults: `rollback` again finishes. False where the way is refused for what it is.
+    /// Repeats `rollback` after the faults are over, until it finishes. Returns false if it is permanently refused.
     fn until_back(&mut self) -> Result<bool, Halt> {
         self.last = None;
         for attempt in 0..super::MOST_TRIES {
             self.world.pass(if attempt < 3 { 100 } else { 900 } * TICK);
             if attempt > 1 {
-                // A kept binary that somebody tidied away is put back, as the failure says.
+                // Restore a saved binary that was removed externally, as the failure's hint says.
                 self.world.members.iter_mut().for_each(|member| member.put_in_store(0));
             }
             let said = self.roll_back()?;
@@ -93,13 +95,12 @@ impl Sim {
                     let refusals = refusals.clone();
                     self.follow(&refusals);
                 }
-                // A restore is what is left.
+                // Only a restore is still possible.
                 Applied::Choices { .. } => return Ok(false),
                 Applied::Stale | Applied::Locked | Applied::Ended(_) => {}
             }
         }
-        self.world
-            .break_promise("finishes", format!("the work is not done after {} times `rollback`", super::MOST_TRIES));
+        self.world.break_promise("finishes", format!("the work is not done after {} rollbacks", super::MOST_TRIES));
         Err(Halt::Broken)
     }
 }

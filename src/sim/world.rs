@@ -1,5 +1,5 @@
-//! The world: hosts, members and the cluster that they form, in virtual time. It moves by ticks; between two ticks only
-//! the controller changes anything.
+//! The simulated world: hosts, members and their cluster, in virtual time. It advances in ticks, and only the
+//! controller changes it between two ticks.
 
 use std::collections::VecDeque;
 
@@ -12,22 +12,22 @@ use crate::sim::rng::Rng;
 use crate::sim::settings::bears;
 use crate::units::{Bytes, Minor, Sha256, Version};
 
-/// The world's smallest step, in milliseconds.
+/// The length of a tick in milliseconds.
 pub const TICK: u64 = 100;
 
-/// Arrays are made for so many.
+/// The size of the per-member arrays.
 pub const MOST_MEMBERS: usize = 7;
 
-/// A unit that dies is started again so often, then systemd gives up.
+/// The number of times that systemd restarts a unit before it gives up.
 const MOST_RESTARTS: u32 = 5;
 
-/// Which of the declared members.
+/// An index into the declared members.
 pub type MemberNo = usize;
 
-/// Which of the world's releases.
+/// An index into the world's releases.
 pub type ReleaseNo = usize;
 
-/// A release of etcd, and what matters here of what it can do.
+/// An etcd release, and the features that matter to the model.
 #[derive(Debug, Clone)]
 pub struct Release {
     pub version: Version,
@@ -44,7 +44,7 @@ pub struct Release {
     pub downgrade_api: bool,
 }
 
-/// A backup that the controller holds.
+/// A backup on the controller.
 #[derive(Debug, Clone, Copy)]
 pub struct Backup {
     pub revision: u64,
@@ -56,65 +56,64 @@ pub struct World {
     pub now: u64,
     pub rng: Rng,
     pub releases: Vec<Release>,
-    /// All minors that are known, lowest first.
+    /// All known minor versions, lowest first.
     pub ladder: Vec<Minor>,
     pub members: Vec<Member>,
-    /// How many voters and learners somebody added, that never started.
+    /// The number of voters and learners that were added externally and never started.
     pub added_voters: usize,
     pub added_learners: usize,
-    /// Members whose peer URL somebody changed.
+    /// The members whose peer URL was changed externally.
     pub moved: [bool; MOST_MEMBERS],
-    /// Until when what a member sends, or what is sent to it, gets lost between peers.
+    /// The time until which a member's outgoing (mute) or incoming (deaf) peer messages are dropped.
     pub mute_until: [u64; MOST_MEMBERS],
     pub deaf_until: [u64; MOST_MEMBERS],
-    /// Until when the controller cannot reach a host at all, or not the client port.
+    /// The time until which the controller cannot reach a host at all, or only its client port.
     pub cut_until: [u64; MOST_MEMBERS],
     pub port_closed_until: [u64; MOST_MEMBERS],
-    /// The result of the next command on the host gets lost.
-    /// For how long the connection is gone then.
+    /// If set, the result of the next command on the host is lost, and the connection stays down for this long.
     pub loses_next: [Option<u64>; MOST_MEMBERS],
     pub version_hidden_until: [u64; MOST_MEMBERS],
     pub slow_until: [u64; MOST_MEMBERS],
-    /// Entries that a follower takes in one tick.
+    /// The number of entries that a follower receives per tick.
     pub rate: usize,
     pub slow_rate: usize,
-    /// Raft entries that stand for one of the model's.
+    /// The number of real raft entries that one model entry represents.
     pub scale: u64,
-    /// How likely a write is in one tick, in percent.
+    /// The probability of a write per tick, in percent.
     pub writes: u64,
-    /// Of the newest raft snapshot: by it the guides tell how much v2 data there is.
+    /// The size of the newest raft snapshot, which the etcd guides use to measure v2 data.
     pub v2_size: Bytes,
     pub alarm: Option<(MemberNo, &'static str)>,
     pub handing_over: bool,
     pub written: u32,
     pub pending: VecDeque<(usize, u32)>,
-    /// Index, revision and digest of the newest acknowledged write.
+    /// The index, revision and digest of the newest acknowledged write.
     pub acknowledged: (usize, u64, u64),
     pub backups: Vec<Backup>,
     pub next_backup_fails: bool,
     pub preflight_rejects: bool,
-    /// Whether somebody may want something else before what was begun is done.
+    /// Whether the operator may reverse an operation before it is done.
     pub may_turn: bool,
-    /// What is declared now.
+    /// The currently declared release.
     pub declared: ReleaseNo,
-    /// What is put on the hosts now: the binary that may turn out bad.
+    /// The release that is being installed, which a bad-binary fault affects.
     pub brought: ReleaseNo,
-    /// For the controllers: how long they stand still next, whether a person asked to stop, whether another one comes.
+    /// Pending controller faults: a suspension of this length, a stop request, and a second controller.
     pub suspended_for: u64,
     pub stop_asked: bool,
     pub second_controller: bool,
-    /// How many faults have come.
+    /// The number of faults injected so far.
     pub injected: u32,
-    /// Faults that have not come yet.
+    /// The faults that have not been injected yet.
     pub faults: Vec<Fault>,
-    /// How many instructions the controllers have carried out.
+    /// The number of instructions that controllers have executed.
     pub instructions: u32,
     pub promises: Promises,
     pub history: History,
 }
 
 impl World {
-    /// Lets time pass.
+    /// Advances virtual time.
     pub fn pass(&mut self, span: u64) {
         let end = self.now + span;
         let mut next = (self.now / TICK + 1) * TICK;
@@ -155,12 +154,12 @@ impl World {
         self.members[no].boots_at.is_none() && self.now >= self.cut_until[no]
     }
 
-    /// Whether the controller gets an answer of the member itself.
+    /// Returns whether the member responds to the controller.
     pub fn answers(&self, no: MemberNo) -> bool {
         self.reachable(no) && self.now >= self.port_closed_until[no] && self.members[no].serves()
     }
 
-    /// Whether a member can serve writes: it has a leader that has a quorum.
+    /// Returns whether a member can serve writes, which requires a leader with a quorum.
     pub fn is_healthy(&self, no: MemberNo) -> bool {
         let member = &self.members[no];
         let Some(leader) = member.node().and_then(|node| node.leader) else { return false };
@@ -181,13 +180,13 @@ impl World {
         }
     }
 
-    /// What becomes of a process by itself.
+    /// Advances a member's process by one tick.
     fn go_on(&mut self, no: MemberNo) {
         let now = self.now;
         let Some(process) = &self.members[no].process else {
             if self.members[no].restart_at.is_some_and(|at| at <= now) && self.members[no].boots_at.is_none() {
                 self.members[no].restart_at = None;
-                self.tell(|world| format!("systemd starts {} again", world.members[no].name));
+                self.tell(|world| format!("systemd restarts {}", world.members[no].name));
                 self.start(no);
             }
             return;
@@ -195,12 +194,12 @@ impl World {
         match process.state {
             State::Stopping { gone_at } if gone_at <= now => {
                 self.members[no].process = None;
-                self.tell(|world| format!("{} is gone", world.members[no].name));
+                self.tell(|world| format!("{} has stopped", world.members[no].name));
             }
             State::Starting { ready_at } if ready_at <= now => self.come_up(no),
             State::Serving if self.refuses_to_start(no, self.releases[process.release].version.minor()) => {
-                // The guard holds whenever a cluster version is learned, not at the start alone.
-                self.tell(|world| format!("{} learns of a newer cluster version, and ends", world.members[no].name));
+                // etcd checks this whenever it learns a cluster version, not only at startup.
+                self.tell(|world| format!("{} learns of a newer cluster version and exits", world.members[no].name));
                 self.die(no);
             }
             _ if process.dies_at.is_some_and(|at| at <= now) => {
@@ -211,11 +210,11 @@ impl World {
         }
     }
 
-    /// Its process ends, not by our will.
+    /// Ends a member's process without a request from the controller.
     pub fn die(&mut self, no: MemberNo) {
         let again = self.now + self.rng.between(5, 30) * TICK;
         let member = &mut self.members[no];
-        // Of a unit that is being stopped systemd starts nothing again, however its process ends.
+        // systemd does not restart a unit that is being stopped, however its process exits.
         let told_to_stop =
             member.process.as_ref().is_some_and(|process| matches!(process.state, State::Stopping { .. }));
         member.process = None;
@@ -225,7 +224,7 @@ impl World {
         }
     }
 
-    /// A start of the file that is in place. Nothing happens where a process is there already.
+    /// Starts the installed binary, unless a process is already running.
     pub fn start(&mut self, no: MemberNo) {
         if self.members[no].process.is_some() || self.members[no].boots_at.is_some() {
             return;
@@ -250,7 +249,7 @@ impl World {
         self.tell(|world| format!("{} starts {}", world.members[no].name, world.releases[release].version));
     }
 
-    /// The guards that a binary has when it reads what is on the disk; then it serves, or does what it is fated to.
+    /// Runs a binary's startup checks on its data. The process then serves, or misbehaves if it is a bad binary.
     fn come_up(&mut self, no: MemberNo) {
         let now = self.now;
         let Some(release) = self.members[no].runs() else { return };
@@ -259,12 +258,12 @@ impl World {
         let fate = self.members[no].fate_of(release);
         if self.cannot_read_log(no, minor) {
             self.check_log_readable(no, release);
-            self.tell(|world| format!("{} ends: its log holds entries that it cannot read", world.members[no].name));
+            self.tell(|world| format!("{} exits because it cannot read entries in its log", world.members[no].name));
             self.die(no);
             return;
         }
         if self.refuses_to_start(no, minor) || self.ends_on_its_options(no, release) || fate == Fate::Exits {
-            self.tell(|world| format!("{} exits at its start", world.members[no].name));
+            self.tell(|world| format!("{} exits at startup", world.members[no].name));
             self.die(no);
             return;
         }
@@ -287,10 +286,10 @@ impl World {
         if seen.is_some_and(|seen| seen < minor) {
             self.check_first_start(no, release);
         }
-        self.tell(|world| format!("{} serves", world.members[no].name));
+        self.tell(|world| format!("{} is serving", world.members[no].name));
     }
 
-    /// With no data, a member begins as one of a new cluster of those that it is told of.
+    /// A member without data bootstraps a new cluster with its configured peers.
     fn begin_without_data(&mut self, no: MemberNo) {
         if !self.members[no].has_data {
             self.members[no].data = Data::fresh();
@@ -298,15 +297,15 @@ impl World {
         }
     }
 
-    /// Entries in the form of the v2 store, which 3.4 and older write for a question about health, and 3.5 for a member's
-    /// attributes. 3.6 knows those of 3.5 only, 3.7 none.
+    /// Returns whether the log has v2 entries that `minor` cannot read. 3.4 and older write them for health requests,
+    /// and 3.5 for member attributes. 3.6 reads only those from 3.5, and 3.7 reads none.
     pub fn cannot_read_log(&self, no: MemberNo, minor: Minor) -> bool {
         let unreadable = |last: Minor| self.members[no].data.oldest_form.is_some_and(|oldest| oldest <= last);
         (minor >= Minor::new(3, 6) && unreadable(Minor::new(3, 4)))
             || (minor >= Minor::new(3, 7) && unreadable(Minor::new(3, 5)))
     }
 
-    /// The member takes a raft snapshot: what comes after it is written by those that run now.
+    /// Takes a raft snapshot on a member. Later entries are written by the versions that are running now.
     pub fn take_raft_snapshot(&mut self, no: MemberNo) {
         let running = self.members.iter().filter_map(Member::runs);
         let oldest = running.map(|release| self.releases[release].version.minor()).min();
@@ -315,7 +314,7 @@ impl World {
         data.snapshot = Some(data.commit);
     }
 
-    /// A member that comes up writes its attributes into the logs of all.
+    /// Records that a starting member writes its attributes to every member's log.
     fn write_attributes(&mut self, minor: Minor) {
         for member in &mut self.members {
             let oldest = member.data.oldest_form.map_or(minor, |oldest| oldest.min(minor));
@@ -324,16 +323,17 @@ impl World {
         }
     }
 
-    /// An older binary than the cluster version that it finds on its disk, from 2.2 on; and 2.x on data of 3.x.
+    /// Returns whether a binary rejects its data. From 2.2 on, it rejects a newer cluster version, and 2.x rejects data
+    /// from 3.x.
     pub fn refuses_to_start(&self, no: MemberNo, minor: Minor) -> bool {
         let member = &self.members[no];
         let cluster_version = member.data.applied().cluster_version;
-        // One that is told to bear the cluster version reads it as its own.
+        // With the compatibility option, a binary treats the cluster version as its own.
         let borne = if bears(member.settings.text.lines(), minor, cluster_version) { minor } else { cluster_version };
         refuses_data(minor, borne, member.data.seen, member.data.storage)
     }
 
-    /// SIGTERM. A leader that can hands over first.
+    /// Sends SIGTERM. A leader transfers leadership first if its version can.
     pub fn terminate(&mut self, no: MemberNo) {
         let hangs = self.now < self.members[no].stop_hangs_until;
         let takes = if hangs { 600_000 } else { self.rng.between(1, 20) * TICK };
@@ -341,7 +341,7 @@ impl World {
         if self.members[no].leads() && self.releases[release].hands_over_at_stop {
             let heir = (0..self.members.len()).filter(|&heir| heir != no).find(|&heir| self.transfer_leadership(heir));
             if heir.is_some() {
-                self.tell(|world| format!("{} hands over as it stops", world.members[no].name));
+                self.tell(|world| format!("{} transfers leadership as it stops", world.members[no].name));
             }
         }
         let gone_at = self.now + takes;
@@ -352,7 +352,7 @@ impl World {
         self.members[no].forget_restart();
     }
 
-    /// A person ends a process that hangs in its start or its stop.
+    /// Kills a process that hangs while starting or stopping, as an operator would.
     pub fn end_what_hangs(&mut self, no: MemberNo) {
         let soon = self.now + 60_000;
         let hangs = self.members[no].process.as_ref().is_some_and(|process| match process.state {
@@ -379,8 +379,8 @@ impl World {
     }
 }
 
-/// What a binary does on data of this cluster version, that was written by this minor last, with storage of this version. The tests
-/// hold it against the knowledge of each rung, and that is held against real binaries.
+/// Returns whether a binary rejects data with this cluster version, newest writer and storage version. The tests
+/// compare this with the knowledge of each rung, which is itself tested against real binaries.
 pub fn refuses_data(minor: Minor, cluster_version: Minor, seen: Option<Minor>, storage: Option<Minor>) -> bool {
     let guarded = minor >= Minor::new(2, 2) && minor < cluster_version;
     let unreadable = minor < Minor::new(3, 0) && seen.is_some_and(|seen| seen >= Minor::new(3, 0));

@@ -6,11 +6,11 @@ use std::path::Path;
 use super::model::{Ownership, Process, Runtime};
 use crate::units::MemberName;
 
-/// Where a created member has its data under systemd when the spec does not say.
+/// The data directory of a new systemd member, unless the spec sets one.
 pub const DEFAULT_DATA_DIR: &str = "/var/lib/etcd";
 
 impl Runtime {
-    /// Where on a host releases are staged and old binaries kept.
+    /// Returns the host directory for staged releases and old binaries.
     #[must_use]
     pub fn store(&self) -> String {
         match self {
@@ -19,8 +19,9 @@ impl Runtime {
         }
     }
 
-    /// Where on a member's host the lock is that a run holds: folder and name. Beside what it keeps two runs from changing at a time: the
-    /// unit (gone after a reboot), or the folder that has all members of the process runtime in it.
+    /// Returns the directory and name of the host lock that a run holds. The lock belongs to the resource that it
+    /// protects from concurrent runs: the unit (in which case a reboot clears it), or the directory that contains all
+    /// members of the process runtime.
     #[must_use]
     pub fn lock(&self) -> (String, String) {
         match self {
@@ -29,7 +30,7 @@ impl Runtime {
         }
     }
 
-    /// Whether quorate makes the members, and not somebody else.
+    /// Returns whether quorate creates the members, as opposed to adopting them.
     #[must_use]
     pub fn is_managed(&self) -> bool {
         match self {

@@ -1,4 +1,4 @@
-//! The values of variables: expressions that use neither names nor functions, such as `8 * 1024`.
+//! Evaluates variable values: expressions without references or function calls, such as `8 * 1024`.
 
 use std::collections::BTreeSet;
 
@@ -14,16 +14,16 @@ use super::source::{Shown, Site, Sources};
 use super::text;
 use super::value::Value;
 
-const NOT_CONSTANT: &str = "The value of a variable cannot use names or functions. Use locals for those.";
-const HIDDEN_REASON: &str =
-    "Put text in quotes, and use no names or functions. The variable is sensitive, so its value is not shown.";
+const NOT_CONSTANT: &str = "A variable value cannot contain references or function calls. Use a local value instead.";
+const HIDDEN_REASON: &str = "Strings must be quoted, and references and function calls are not allowed. The value is not shown because the \
+     variable is sensitive.";
 
-/// Evaluates the value of a variable. Errors about a sensitive one quote no part of it.
+/// Evaluates a variable's value. Errors never quote any part of a sensitive value.
 pub fn evaluate(expression: &Expression, site: Site, secret: bool, cx: &mut Cx) -> Outcome {
     let before = cx.reports.count();
     if is_constant(expression) {
         let outcome = cx.eval(site.file, expression);
-        // `3.4.23` is constant too, but is text without its quotes.
+        // `3.4.23` also parses as a constant, but it is an unquoted string.
         if outcome.is_ok() || !(secret || text::is_unquoted(cx.sources.written(site))) {
             return outcome;
         }
@@ -40,7 +40,7 @@ pub fn evaluate_text(expression: &Expression, text: &str, cx: &Cx) -> Option<Val
     is_constant(expression).then(|| Cx::new(cx.dir, &sources, Reports::default()).eval(file, expression).ok())?
 }
 
-/// Reports each element that is not constant, or else the expression as a whole.
+/// Reports each non-constant element, or the whole expression if no element is at fault.
 fn report_parts(expression: &Expression, site: Site, secret: bool, cx: &mut Cx) {
     let parts: Vec<&Expression> = match expression {
         Expression::Array(items) => items.iter().collect(),
@@ -59,11 +59,11 @@ fn report_parts(expression: &Expression, site: Site, secret: bool, cx: &mut Cx) 
         cx.secrets.push(written.to_owned());
         HIDDEN_REASON.to_owned()
     } else if matches!(expression, Expression::Variable(_)) || text::is_unquoted(written) {
-        format!("Text stands in quotes: \"{written}\".")
+        format!("Strings must be quoted: \"{written}\".")
     } else {
         NOT_CONSTANT.to_owned()
     };
-    cx.reports.error(SpecRule::VariableValue, site, "Not a plain value", detail);
+    cx.reports.error(SpecRule::VariableValue, site, "Invalid constant value", detail);
 }
 
 fn is_constant(expression: &Expression) -> bool {
@@ -76,7 +76,7 @@ fn is_constant(expression: &Expression) -> bool {
 struct References {
     calls_function: bool,
     used: BTreeSet<String>,
-    /// The names that a `for` introduces.
+    /// The names that `for` expressions bind.
     bound: BTreeSet<String>,
 }
 

@@ -1,6 +1,6 @@
-//! The decimal digits of a number without its sign, and the notations of `%f`, `%e` and `%g`.
+//! The decimal digits of an unsigned number, and their `%f`, `%e` and `%g` formats.
 
-/// `0.DIGITS * 10^point`. The digits do not end in 0, and zero has none.
+/// The number `0.DIGITS * 10^point`. `digits` has no trailing zeros and is empty for zero.
 #[derive(Debug, Clone, Default)]
 pub struct Decimal {
     digits: String,
@@ -8,7 +8,7 @@ pub struct Decimal {
 }
 
 impl Decimal {
-    /// `digits * 10^power`. The digits have no leading zeros.
+    /// Creates `digits * 10^power`. `digits` must have no leading zeros.
     pub fn new(digits: &str, power: i64) -> Self {
         match digits.trim_end_matches('0') {
             "" => Self::default(),
@@ -20,7 +20,7 @@ impl Decimal {
         &self.digits
     }
 
-    /// The power of ten of the last digit.
+    /// Returns the power of ten of the last digit.
     pub fn power(&self) -> i64 {
         self.point - self.digits.len() as i64
     }
@@ -40,18 +40,18 @@ impl Decimal {
         Self { digits, point: self.point }
     }
 
-    /// The digits in a range of positions, counted from the first digit and filled with zeros.
+    /// Returns the digits in a range of positions, counted from the first digit and padded with zeros.
     fn slice(&self, positions: std::ops::Range<i64>) -> String {
         let digit = |position| usize::try_from(position).ok().and_then(|index| self.digits.as_bytes().get(index));
         positions.map(|position| digit(position).map_or('0', |digit| char::from(*digit))).collect()
     }
 
-    /// All digits, without an exponent.
+    /// Formats all digits without an exponent.
     pub fn plain(&self) -> String {
         self.fixed((-self.power()).max(0))
     }
 
-    /// `%f` with this many decimal places.
+    /// Formats as `%f` with `places` decimal places.
     pub fn fixed(&self, places: i64) -> String {
         let rounded = self.rounded(self.point + places);
         let whole = if rounded.point > 0 { rounded.slice(0..rounded.point) } else { "0".to_owned() };
@@ -59,7 +59,7 @@ impl Decimal {
         format!("{whole}{point}{}", rounded.slice(rounded.point..rounded.point + places))
     }
 
-    /// `%e` with this many decimal places.
+    /// Formats as `%e` with `places` decimal places.
     pub fn scientific(&self, places: i64) -> String {
         let rounded = self.rounded(places + 1);
         let exponent = if rounded.digits.is_empty() { 0 } else { rounded.point - 1 };
@@ -67,7 +67,7 @@ impl Decimal {
         format!("{}{point}{}e{exponent:+03}", rounded.slice(0..1), rounded.slice(1..places + 1))
     }
 
-    /// `%g`: all digits, with an exponent if that is below -4 or at least `threshold`.
+    /// Formats as `%g`: all digits, with an exponent if it is below -4 or at least `threshold`.
     pub fn general(&self, threshold: i64) -> String {
         if (-4..threshold).contains(&(self.point - 1)) {
             self.plain()

@@ -1,4 +1,4 @@
-//! What is wrong with a spec, where, and what to do: collected while reading, shown when everything was read.
+//! Errors and warnings about a spec. They are collected during loading and shown together at the end.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -11,11 +11,11 @@ use super::sensitive;
 use super::source::{Site, Sources};
 use super::text;
 
-/// More errors than this are counted, not shown.
+/// Errors beyond this limit are counted but not shown.
 const MAX_SHOWN: usize = 100;
-/// What stands in place of a secret.
+/// The placeholder for a secret.
 pub const REDACTED: &str = "(sensitive value)";
-/// Secrets shorter than this are not searched for in messages: every other word would be one.
+/// Shorter secrets are not redacted from messages, because they would match too many ordinary words.
 const SHORTEST_SECRET: usize = 4;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -25,22 +25,22 @@ pub enum Severity {
     Warning,
 }
 
-/// One thing that is wrong, or worth knowing.
+/// An error or warning about the spec.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, thiserror::Error)]
 #[error("{}{summary}", place_prefix(.place.as_deref()))]
 pub struct Diagnostic {
     pub severity: Severity,
-    /// What it is about: `quorate explain` says more under this name.
+    /// The rule name. Pass it to `quorate explain` for details.
     pub rule: SpecRule,
-    /// A few words: what is wrong.
+    /// A short description of the problem.
     pub summary: String,
-    /// What was seen, which rule, what to do.
+    /// The cause of the problem and how to fix it.
     pub detail: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub place: Option<Box<Place>>,
 }
 
-/// Where in which file. Lines and columns count from 1, columns in characters.
+/// A location in a file. Lines and columns start at 1, and columns count characters.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Place {
     pub file: String,
@@ -48,18 +48,18 @@ pub struct Place {
     pub column: usize,
     pub end_line: usize,
     pub end_column: usize,
-    /// The lines in question, cut to what fits a screen; empty where they may hold a secret.
+    /// The source lines, truncated to fit a screen. Empty if they may contain a secret.
     pub snippet: String,
-    /// How many characters were cut from the start of the snippet.
+    /// The number of characters cut from the start of the snippet.
     #[serde(skip)]
     pub(super) window: usize,
-    /// The bytes of the snippet that the diagnostic is about.
+    /// The byte range of the snippet that the diagnostic refers to.
     #[serde(skip)]
     pub(super) label: Range<usize>,
 }
 
 impl Place {
-    /// Leaves where it is, and takes out what is written there.
+    /// Removes the snippet but keeps the location.
     pub fn hide(&mut self) {
         (self.snippet, self.window, self.label) = (String::new(), 0, 0..0);
     }
@@ -69,7 +69,7 @@ fn place_prefix(place: Option<&Place>) -> String {
     place.map(|place| format!("{}:{}:{}: ", place.file, place.line, place.column)).unwrap_or_default()
 }
 
-/// Everything that is wrong with a spec: at least one error, warnings as well.
+/// All diagnostics of an invalid spec: at least one error, plus any warnings.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, thiserror::Error)]
 #[serde(transparent)]
 pub struct Diagnostics(pub Vec<Diagnostic>);
@@ -86,7 +86,7 @@ impl fmt::Display for Diagnostics {
     }
 }
 
-/// The snippet as miette reads it: line and column numbers are those of the file it was cut from.
+/// Exposes the snippet to miette with the line and column numbers of the original file.
 impl miette::SourceCode for Place {
     fn read_span<'a>(
         &'a self,
@@ -95,7 +95,7 @@ impl miette::SourceCode for Place {
         context_lines_after: usize,
     ) -> Result<Box<dyn miette::SpanContents<'a> + 'a>, miette::MietteError> {
         let inner = self.snippet.as_str().read_span(span, context_lines_before, context_lines_after)?;
-        // It counts bytes; people count characters.
+        // miette counts bytes, but our columns count characters.
         let before = &self.snippet[..super::source::floor_boundary(&self.snippet, inner.span().offset())];
         let characters = before.chars().rev().take_while(|c| *c != '\n').count();
         let column = if inner.line() == 0 && inner.column() > 0 { characters + self.window } else { characters };
@@ -138,13 +138,13 @@ impl miette::Diagnostic for Diagnostic {
     }
 }
 
-/// What was found so far. Errors that follow from others can be left out when those are known.
+/// The diagnostics collected so far, and what is needed to suppress follow-on errors.
 #[derive(Debug, Default)]
 pub struct Reports {
     reports: Vec<Report>,
-    /// Words of what could not be read: what seems to be missing may be there.
+    /// The words in source that could not be parsed. Something that appears missing may be declared there.
     unread: BTreeSet<String>,
-    /// A whole file could not be read: it may hold anything.
+    /// Whether an entire file could not be read, in which case anything may be declared in it.
     incomplete: bool,
 }
 
@@ -164,7 +164,7 @@ impl Report {
     }
 }
 
-/// Says that something failed, and that the reason is in the reports already.
+/// Marks a failure whose cause has already been reported.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Failed;
 
@@ -179,13 +179,13 @@ impl Reports {
         self.push(Severity::Error, rule, Some(site), (summary.into(), detail.into()))
     }
 
-    /// An error that is not in any file: a variable of the command line or the environment.
+    /// Reports an error without a source location, such as a variable from the command line or the environment.
     pub fn error_outside(&mut self, rule: SpecRule, summary: impl Into<String>, detail: impl Into<String>) -> Failed {
         self.push(Severity::Error, rule, None, (summary.into(), detail.into()))
     }
 
-    /// An error that says that something is not there, by the words that it would be there with. It is left out where those are in a
-    /// part that could not be read.
+    /// Reports that something is missing, unless one of the `keywords` that would declare it occurs in source that
+    /// could not be parsed.
     pub fn missing(
         &mut self,
         rule: SpecRule,
@@ -196,7 +196,7 @@ impl Reports {
         if self.may_be_unread(words) { Failed } else { self.error(rule, site, summary, detail) }
     }
 
-    /// Whether something of these words may be in a part that could not be read.
+    /// Returns whether one of `keywords` may occur in source that could not be parsed.
     pub fn may_be_unread(&self, words: &[&str]) -> bool {
         self.incomplete || words.iter().any(|word| self.unread.contains(*word))
     }
@@ -222,7 +222,7 @@ impl Reports {
         Failed
     }
 
-    /// Part of a file was left out.
+    /// Records a part of a file that was skipped.
     pub fn mark_unread(&mut self, text: &str) {
         let words = text.split(|c: char| !(c.is_alphanumeric() || "_-".contains(c))).filter(|word| !word.is_empty());
         self.unread.extend(words.map(str::to_owned));
@@ -236,17 +236,17 @@ impl Reports {
         self.reports.len()
     }
 
-    /// Forgets what was reported after `count`: for `try()` and `can()`.
+    /// Discards the reports after `count`. Used by `try()` and `can()`.
     pub fn forget_after(&mut self, count: usize) {
         self.reports.truncate(count);
     }
 
-    /// Takes back what was reported after `count`, to say it otherwise.
+    /// Removes and returns the reports after `count`, so that the caller can reword them.
     pub fn take_after(&mut self, count: usize) -> Vec<Report> {
         self.reports.split_off(count)
     }
 
-    /// Takes what the values of a text hold out of what was reported after `count`.
+    /// Redacts the values in `text` from the reports after `count`.
     pub fn hide_after(&mut self, count: usize, text: &str) {
         if self.reports.len() > count {
             let values = sensitive::values_of(text);
@@ -254,7 +254,8 @@ impl Reports {
         }
     }
 
-    /// Keeps the defaults of sensitive variables out of syntax errors. Returns the sites whose lines show such a default.
+    /// Redacts the defaults of sensitive variables from syntax errors. Returns the sites whose lines contain such a
+    /// default.
     fn hide_sensitive_defaults(&mut self, sources: &Sources) -> BTreeSet<Site> {
         let (mut by_file, mut hidden) = (BTreeMap::new(), BTreeSet::new());
         for report in &mut self.reports {
@@ -272,7 +273,8 @@ impl Reports {
         hidden
     }
 
-    /// What was found for each element of a `for_each`: said once where it is so for all of them, else with the element's key.
+    /// Adds the reports for the elements of a `for_each`. A report common to all elements appears once, and the others
+    /// are prefixed with the element's key.
     pub fn add_of_each(&mut self, said: Vec<(&str, Vec<Report>)>) {
         let is_of_all = |report: &Report| said.len() > 1 && said.iter().all(|(_, others)| others.contains(report));
         let with_key = |key: &str, report: &Report| {
@@ -291,7 +293,7 @@ impl Reports {
         self.reports.iter().any(|report| report.severity == Severity::Error)
     }
 
-    /// Everything, in the order of the files, with secrets taken out.
+    /// Returns all diagnostics in file order, with secrets redacted.
     pub fn finish(mut self, sources: &Sources, secrets: &[String]) -> Vec<Diagnostic> {
         self.reports.sort_by_key(|report| (report.severity, report.site));
         self.reports.dedup_by(|a, b| a.site == b.site && a.summary == b.summary && a.detail == b.detail);
@@ -325,8 +327,8 @@ impl Reports {
             shown.push(Diagnostic {
                 severity: Severity::Error,
                 rule: SpecRule::Limits,
-                summary: format!("{dropped} more"),
-                detail: format!("Only the first {MAX_SHOWN} are shown. Fix these, then look again."),
+                summary: format!("{dropped} more not shown"),
+                detail: format!("Only the first {MAX_SHOWN} are shown. Fix them, then run the command again."),
                 place: None,
             });
         }
@@ -337,7 +339,7 @@ impl Reports {
 fn redact(text: String, secrets: &[String]) -> String {
     let mut text = text;
     for secret in secrets.iter().filter(|secret| secret.chars().count() >= SHORTEST_SECRET) {
-        // A message may quote only the start of a long value, or show its control characters as numbers.
+        // A message may quote only the start of a long value, or escape its control characters.
         for form in [secret.clone(), text::plain(secret), text::quoted(secret).trim_matches(['"', '…']).to_owned()] {
             if text.contains(form.as_str()) {
                 text = text.replace(form.as_str(), REDACTED);
@@ -347,7 +349,7 @@ fn redact(text: String, secrets: &[String]) -> String {
     text
 }
 
-/// A snippet that holds a secret is not shown at all: its label would tell the length.
+/// Hides the entire snippet if it contains a secret, because the label would reveal the secret's length.
 fn redact_place(mut place: Place, secrets: &[String]) -> Place {
     let lines_of = |secret: &String| secret.lines().map(str::to_owned).collect::<Vec<_>>();
     let holds_one = secrets

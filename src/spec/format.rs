@@ -1,5 +1,6 @@
-//! The layout of `quorate fmt`: indents of two, one space where one belongs, `=` and trailing comments aligned in runs
-//! of lines, by the rules of `tofu fmt`. Works on tokens: only the space between them changes, so comments and meaning stay. That is checked.
+//! The formatter behind `quorate fmt`. It follows `tofu fmt`: two-space indentation, normalized spacing, and `=` and
+//! trailing comments aligned across consecutive lines. It changes only the whitespace between tokens, and verifies that
+//! comments and meaning are preserved.
 
 use super::diagnostic::{Diagnostic, Reports, Severity};
 use super::parse;
@@ -8,7 +9,7 @@ use super::scan::{self, Kind, Token};
 use super::source::{self, Shown, Sources};
 use super::text::graphemes;
 
-/// What a file holds, as text. The place of an error names no file.
+/// Decodes a file's contents as UTF-8. Error locations have no file name.
 pub fn text_of(bytes: Vec<u8>) -> Result<String, Vec<Diagnostic>> {
     String::from_utf8(bytes).map_err(|error| {
         let (mut sources, mut reports) = (Sources::default(), Reports::default());
@@ -18,7 +19,7 @@ pub fn text_of(bytes: Vec<u8>) -> Result<String, Vec<Diagnostic>> {
     })
 }
 
-/// Lays out a text. Fails with all errors when the text cannot be parsed; their places name no file.
+/// Formats `text`, or returns all of its syntax errors. Error locations have no file name.
 pub fn format(text: &str) -> Result<String, Vec<Diagnostic>> {
     parse::with_stack(|| format_here(text)).map_err(|wrong| vec![wrong])?
 }
@@ -33,8 +34,9 @@ fn format_here(text: &str) -> Result<String, Vec<Diagnostic>> {
         return Err(vec![Diagnostic {
             severity: Severity::Error,
             rule: SpecRule::Internal,
-            summary: "Cannot be laid out".to_owned(),
-            detail: "Its meaning would change. This is a mistake in quorate; please report it with the file."
+            summary: "Failed to format file".to_owned(),
+            detail: "Formatting would change the meaning of the file. This is a bug in quorate. Please report it and \
+                 include the file."
                 .to_owned(),
             place: None,
         }]);
@@ -51,13 +53,13 @@ fn parsed(text: &str) -> Result<hcl::Body, Vec<Diagnostic>> {
     if wrong.is_empty() { Ok(hcl::Body::from(body)) } else { Err(wrong) }
 }
 
-/// All tokens but line ends: what must be the same before and after.
+/// Returns all tokens except newlines. Formatting must not change them.
 fn words(text: &str) -> Vec<(Kind, &str)> {
     let tokens = scan::scan(text).tokens.into_iter().filter(|token| token.kind != Kind::Newline);
     tokens.map(|token| (token.kind, text[token.range].trim_end())).collect()
 }
 
-/// A line in three parts, each laid out: what comes before `=`, from `=` on, and a comment at its end.
+/// A formatted line in three parts: the text before `=`, the text from `=` on, and a trailing comment.
 #[derive(Default)]
 struct Line {
     indent: usize,
@@ -116,7 +118,7 @@ fn lay_out(text: &str) -> String {
     out
 }
 
-/// How many more brackets the tokens open than close.
+/// Returns the number of opening brackets minus the number of closing brackets.
 fn net_brackets(tokens: &[Token]) -> isize {
     let change = |token: &Token| match token.kind {
         Kind::Open(_) => 1,
@@ -126,7 +128,7 @@ fn net_brackets(tokens: &[Token]) -> isize {
     tokens.iter().map(change).sum()
 }
 
-/// The indentation of a line. `levels` holds, for each level of indentation, how many of its brackets are still open.
+/// Returns the indentation of a line. `levels` holds the number of open brackets for each indentation level.
 fn indent(tokens: &[Token], levels: &mut Vec<isize>) -> usize {
     let mut net = net_brackets(tokens);
     while net < 0
@@ -152,7 +154,7 @@ fn line(text: &str, tokens: &[Token], indent: usize) -> Line {
         }
         _ => (tokens, None),
     };
-    // An `=` is aligned with its neighbours only if its value ends on the line.
+    // An `=` is aligned with its neighbors only if its value ends on the same line.
     let equals = tokens.iter().position(|token| token.word(text) == "=");
     let (lead, assign) = match equals.filter(|at| *at > 0 && net_brackets(&tokens[*at..]) == 0) {
         Some(at) => (join(text, &tokens[..at]), Some(join(text, &tokens[at..]))),
@@ -172,7 +174,7 @@ fn join(text: &str, tokens: &[Token]) -> String {
     out
 }
 
-/// Whether a space belongs before a token; it is not the first of its part of the line.
+/// Returns whether a space belongs before the token at `index`, which must not be 0.
 fn wants_space(text: &str, tokens: &[Token], index: usize) -> bool {
     let word = |index: usize| &text[tokens[index].range.clone()];
     let (before, here) = (&tokens[index - 1], &tokens[index]);
@@ -180,7 +182,7 @@ fn wants_space(text: &str, tokens: &[Token], index: usize) -> bool {
     let is_number = |index: usize| tokens.get(index).is_some_and(|token| token.kind == Kind::Number);
     let earlier = index.checked_sub(2).map(|index| &tokens[index]);
     match (before.kind, here.kind) {
-        // An index with its dot apart: together the two would be another number.
+        // Keep the space around the dot of a numeric index. Without it, the tokens would merge into a different number.
         (Kind::Number, Kind::Operator) if here_word == "." && is_number(index + 1) => true,
         (Kind::Operator, Kind::Number) if before_word == "." && index >= 2 && is_number(index - 2) => true,
         (Kind::Ident, Kind::Open(b'(')) => false,
@@ -198,7 +200,7 @@ fn wants_space(text: &str, tokens: &[Token], index: usize) -> bool {
     }
 }
 
-/// Pads what comes before `=` in each run of lines that have one.
+/// Aligns the `=` of consecutive assignment lines.
 fn align_assignments(lines: &mut [Line]) {
     for run in lines.chunk_by_mut(|a, b| a.assign.is_some() && b.assign.is_some()) {
         let widest = run.iter().map(Line::lead_width).max().unwrap_or(0);

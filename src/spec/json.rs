@@ -1,4 +1,4 @@
-//! JSON: conversion from and to values, and the places of the parts of a text that is known to be valid.
+//! Converts between JSON and values, and locates the elements of valid JSON text.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -7,7 +7,7 @@ use super::mismatch::Step;
 use super::number::Number;
 use super::value::Value;
 
-/// The value of a text that `serde_json` has accepted. It is read from the text, so that numbers keep all their digits.
+/// Decodes text that `serde_json` has accepted. It works on the text itself so that numbers keep their full precision.
 pub fn decode(text: &str) -> Value {
     let text = text.trim();
     let decoded = |(step, place): (Step, Range<usize>)| (step, decode(&text[place]));
@@ -25,7 +25,7 @@ pub fn decode(text: &str) -> Value {
         Some(b'"') => serde_json::from_str(text).map_or(Value::Null, Value::String),
         Some(b't' | b'f') => Value::Bool(text == "true"),
         Some(b'n') | None => Value::Null,
-        // The parser refuses numbers that are too large, so what is out of range here is next to zero.
+        // The parser rejects numbers that are too large, so an out-of-range number here is nearly zero.
         Some(_) => Value::Number(Number::parse(text).unwrap_or(Number::ZERO)),
     }
 }
@@ -59,12 +59,12 @@ fn encode_string(text: &str) -> String {
     out
 }
 
-/// The range of bytes of one part of an object or a list; of a key that is there twice, the last.
+/// Returns the byte range of one element of an object or array. For a duplicate key, the last one wins.
 pub fn place_of(text: &str, step: &Step) -> Option<Range<usize>> {
     parts(text).into_iter().rfind(|(found, _)| found == step).map(|(_, place)| place)
 }
 
-/// Each part of the outermost object or list, and the range of its bytes.
+/// Returns each element of the outermost object or array with its byte range.
 pub fn parts(text: &str) -> Vec<(Step, Range<usize>)> {
     let mut found = Vec::new();
     let bytes = text.as_bytes();
@@ -107,7 +107,7 @@ pub fn parts(text: &str) -> Vec<(Step, Range<usize>)> {
     found
 }
 
-/// The byte behind the closing quote.
+/// Returns the offset just past the closing quote.
 fn end_of_text(bytes: &[u8], start: usize) -> usize {
     let mut at = start + 1;
     while let Some(byte) = bytes.get(at) {

@@ -1,4 +1,4 @@
-//! From a directory to a [`Spec`]: the order in which everything is read.
+//! Loads a directory into a [`Spec`], and defines the order of the loading stages.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -18,76 +18,77 @@ use super::text;
 use super::variables::{self, Unset};
 use crate::units::{Minor, Version, has_extension};
 
-/// More files than this in one directory are not a spec.
+/// The maximum number of spec files in one directory.
 const MAX_FILES: usize = 256;
 const TOP_LEVEL: [&str; 4] = ["quorate", "variable", "locals", "cluster"];
 
-/// Where the values of variables come from, besides the files of the directory.
+/// The sources of variable values other than the files in the spec directory.
 #[derive(Debug, Clone, Default)]
 pub struct Inputs {
-    /// What the command line gives, in order: the later wins, whichever of the two it is.
+    /// The `-var` and `-var-file` arguments in order. A later one overrides an earlier one of either kind.
     pub given: Vec<GivenOnLine>,
-    /// The environment: only `QUORATE_VAR_…` is looked at, and `HOME`, which `~` stands for in paths.
+    /// The environment. Only `QUORATE_VAR_…` and `HOME` (to expand `~` in paths) are used.
     pub env: Vec<(String, String)>,
-    /// What else quorate has names for.
+    /// The names defined outside the spec, such as etcd options.
     pub names: Names,
 }
 
-/// What a version would not start with, of options of etcd and their values.
+/// Returns the etcd settings that would prevent a version from starting.
 pub type Unfit = fn(&BTreeMap<String, String>, &Version) -> Vec<UnfitSetting>;
 
-/// One of them.
+/// A setting that a version of etcd rejects.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct UnfitSetting {
     pub option: String,
-    /// The version has such an option, and refuses this value.
+    /// Whether the version has the option but rejects this value.
     pub is_value: bool,
-    /// An earlier version accepted it, and an upgrade can rewrite it.
+    /// Whether an earlier version accepted it and an upgrade can rewrite it.
     pub is_obsolete: bool,
-    /// Why, and what to write instead, as sentences.
+    /// The reason and the suggested replacement, as full sentences.
     pub detail: String,
 }
 
-/// Names that a spec may use and that it does not make itself. Where there are none, none is checked.
+/// The names that a spec can use but does not define. An empty list disables the corresponding validation.
 #[derive(Debug, Clone, Default)]
 pub struct Names {
     pub options: Vec<OptionName>,
-    /// Of checks that `drift` can do without.
+    /// The drift checks that can be ignored.
     pub checks: Vec<&'static str>,
-    /// Asked where no host is looked at: a plan tells more.
+    /// Validates settings for commands that contact no host. A plan reports these problems in more detail.
     pub unfit: Option<Unfit>,
     /// The latest known release of a minor version, for hints.
     pub latest: Option<fn(Minor) -> Option<Version>>,
 }
 
-/// One option of the command line that gives values.
+/// A command-line argument that sets variables.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum GivenOnLine {
-    /// `-var-file` with a pipe, and what came through it or why nothing did.
+    /// `-var-file` with a pipe, and its contents or the read error.
     Piped(PathBuf, Result<Vec<u8>, String>),
     /// `-var name=value`.
     Value { name: String, value: String },
-    /// `-var-file`: HCL, or JSON where the name ends in `.json`.
+    /// `-var-file`: HCL, or JSON if the name ends in `.json`.
     File(PathBuf),
 }
 
-/// A spec that holds, and what came up on the way.
+/// A valid spec, with the warnings and secrets found while loading it.
 #[derive(Debug)]
 pub struct Loaded {
     pub spec: Spec,
     pub warnings: Vec<Diagnostic>,
-    /// Values of sensitive variables and private keys: to be taken out of everything that is shown or stored.
+    /// Private keys and the values of sensitive variables. They must be redacted from everything that is shown or
+    /// stored.
     pub secrets: Vec<String>,
     /// Names of the variables that are declared sensitive.
     pub sensitive: Vec<String>,
 }
 
-/// Reads the spec in a directory.
+/// Loads the spec in a directory.
 pub fn load(dir: &Path, inputs: &Inputs) -> Result<Loaded, Diagnostics> {
     parse::with_stack(|| load_here(dir, inputs)).unwrap_or_else(|failure| Err(Diagnostics(vec![failure])))
 }
 
-/// Checks a spec as far as it can be told without the values that nobody has given yet. Says what is worth knowing.
+/// Validates a spec as far as possible without the values of unset variables. Returns the warnings.
 pub fn check(dir: &Path, inputs: &Inputs) -> Result<Vec<Diagnostic>, Diagnostics> {
     let check = || {
         let (_, read) = read(dir, inputs, |blocks, files, found, cx| {
@@ -99,7 +100,7 @@ pub fn check(dir: &Path, inputs: &Inputs) -> Result<Vec<Diagnostic>, Diagnostics
     parse::with_stack(check).unwrap_or_else(|failure| Err(Diagnostics(vec![failure])))
 }
 
-/// The sorted names of the clusters in the files that parse. No value is evaluated.
+/// Returns the sorted names of the clusters in the files that parse, without evaluating anything.
 #[must_use]
 pub fn cluster_names(dir: &Path) -> Vec<String> {
     let read = || {
@@ -119,8 +120,8 @@ pub fn cluster_names(dir: &Path) -> Vec<String> {
     parse::with_stack(read).unwrap_or_default()
 }
 
-/// The variables of a spec that nobody has given a value, in the order in which they are declared. None where something is wrong
-/// with it, or with a file of values: that comes first.
+/// Returns the variables that have no value, in declaration order. Returns none if the spec or a variable file has
+/// errors, because those must be fixed first.
 #[must_use]
 pub fn unset_variables(dir: &Path, inputs: &Inputs) -> Vec<Unset> {
     let find = |blocks: &Blocks, files: &variables::Files, _: &Found, cx: &mut Cx| {
@@ -143,7 +144,7 @@ fn load_here(dir: &Path, inputs: &Inputs) -> Result<Loaded, Diagnostics> {
     }
 }
 
-/// What came up while a spec was read.
+/// The diagnostics and secrets collected while reading a spec.
 struct Read {
     diagnostics: Vec<Diagnostic>,
     failed: bool,
@@ -151,7 +152,7 @@ struct Read {
     sensitive: Vec<String>,
 }
 
-/// Reads all files, and does something with what is in them.
+/// Reads and parses all files, then calls `then` with their contents.
 fn read<T>(
     dir: &Path,
     inputs: &Inputs,
@@ -170,7 +171,7 @@ fn read<T>(
         }
     }
     let blocks = Blocks::sort(&bodies, &sources, &mut reports);
-    // A file that cannot be parsed could declare anything: then, too, values are not shown.
+    // A file that does not parse could declare a sensitive variable, so values are hidden in that case too.
     let shown = match variables::declares_secrets(blocks.of("variable").iter().map(|(_, block)| *block)) {
         false if !reports.has_errors() => Shown::Yes,
         _ => Shown::No,
@@ -182,7 +183,7 @@ fn read<T>(
     let done = then(&blocks, &files, &found, &mut cx);
     let Cx { reports, mut secrets, sensitive, .. } = cx;
     secrets.retain(|secret| !secret.is_empty());
-    // Longest first, so that no part of a secret is left where another one is a part of it.
+    // Redact the longest first, so that a secret that contains another one is removed completely.
     secrets.sort_by(|a, b| b.len().cmp(&a.len()).then_with(|| a.cmp(b)));
     secrets.dedup();
     let failed = reports.has_errors();
@@ -190,14 +191,15 @@ fn read<T>(
     Ok((done, Read { diagnostics, failed, secrets, sensitive }))
 }
 
-/// A spec is missing only after an error was reported; should that ever not hold, say so rather than nothing.
+/// Adds an internal error if loading failed without reporting one, which should never happen.
 fn not_empty(mut diagnostics: Vec<Diagnostic>) -> Vec<Diagnostic> {
     if !diagnostics.iter().any(|diagnostic| diagnostic.severity == Severity::Error) {
         diagnostics.push(Diagnostic {
             severity: Severity::Error,
             rule: SpecRule::Internal,
-            summary: "The spec could not be read".to_owned(),
-            detail: "No reason was recorded. This is a mistake in quorate; please report it with the spec.".to_owned(),
+            summary: "Failed to load the spec".to_owned(),
+            detail: "No cause was recorded. This is a bug in quorate. Please report it and include the spec."
+                .to_owned(),
             place: None,
         });
     }
@@ -215,8 +217,10 @@ fn find_files(dir: &Path, reports: &mut Reports) -> Option<Found> {
         Ok(entries) => entries,
         Err(error) => {
             let why = match error.kind() {
-                std::io::ErrorKind::NotFound => "There is no such directory.".to_owned(),
-                std::io::ErrorKind::NotADirectory => "It is a file. Name the directory that the spec is in.".to_owned(),
+                std::io::ErrorKind::NotFound => "The directory does not exist.".to_owned(),
+                std::io::ErrorKind::NotADirectory => {
+                    "The path is a file. Specify the directory that contains the spec.".to_owned()
+                }
                 _ => format!("{error}."),
             };
             reports.error_outside(SpecRule::Files, format!("Cannot read directory {shown}"), why);
@@ -231,20 +235,20 @@ fn find_files(dir: &Path, reports: &mut Reports) -> Option<Found> {
     let spec: Vec<PathBuf> = paths.iter().filter(is_spec).cloned().collect();
     let auto = paths.iter().filter(|path| variables::is_auto_file(path)).cloned().collect();
     if spec.is_empty() {
-        let detail = "A spec is one or more files that end in .hcl. Name its directory with -chdir, or write one: of a cluster \
-                      that is there, `quorate import` does.";
-        reports.error_outside(SpecRule::Files, format!("No spec in {shown}"), detail);
+        let detail = "A spec consists of one or more .hcl files. Select its directory with -chdir, write a new spec, or run \
+             `quorate import` to generate one from an existing cluster.";
+        reports.error_outside(SpecRule::Files, format!("No spec files in {shown}"), detail);
         return None;
     }
     if spec.len() > MAX_FILES {
-        let detail = format!("It holds {} files that end in .hcl; {MAX_FILES} are read at most.", spec.len());
+        let detail = format!("The directory contains {} .hcl files, but the limit is {MAX_FILES}.", spec.len());
         reports.error_outside(SpecRule::Files, format!("Too many files in {shown}"), detail);
         return None;
     }
     Some(Found { spec, auto })
 }
 
-/// The blocks of all files, by kind, in the order of files and lines.
+/// The blocks of all files, grouped by type, in file and line order.
 #[derive(Default)]
 struct Blocks<'a> {
     by_kind: BTreeMap<&'a str, Vec<(FileId, &'a Block)>>,
@@ -255,7 +259,7 @@ impl<'a> Blocks<'a> {
         self.by_kind.get(kind).map_or(&[], Vec::as_slice)
     }
 
-    /// Sorts blocks by kind and reports what does not belong at the top of a file.
+    /// Groups blocks by type and reports anything that is not allowed at the top level.
     fn sort(bodies: &'a [(FileId, Body)], sources: &Sources, reports: &mut Reports) -> Self {
         let mut blocks = Self::default();
         for (file, structure) in bodies.iter().flat_map(|(file, body)| body.iter().map(|item| (*file, item))) {
@@ -265,25 +269,27 @@ impl<'a> Blocks<'a> {
                 }
                 Structure::Block(block) => {
                     let site = site_of(file, &block.ident, sources.whole(file));
-                    // It is read as what is meant: what is in it may be wrong as well, and others may need it.
+                    // Treat it as the intended block, because its body may have errors too and other blocks may depend
+                    // on it.
                     if let Some(near) = text::did_you_mean(block.ident.as_str(), TOP_LEVEL) {
                         blocks.by_kind.entry(near).or_default().push((file, block));
                     }
                     reports.error(
                         SpecRule::UnknownSetting,
                         site,
-                        "Unknown block",
+                        "Unsupported block type",
                         describe_unknown(block.ident.as_str()),
                     );
                 }
                 Structure::Attribute(attribute) => {
                     let site = site_of(file, &attribute.key, sources.whole(file));
                     let detail = format!(
-                        "{} stands outside of any block. In a spec it belongs in locals {{ … }} or another block; a file \
-                         of variable values is named *.auto.hclvars, or anything but *.hcl with -var-file.",
+                        "An argument named {} is not expected at the top level. Move it into locals {{ … }} or \
+                         another block. If this file sets variables, name it *.auto.hclvars, or pass it with \
+                         -var-file under a name that does not end in .hcl.",
                         text::quoted(attribute.key.as_str())
                     );
-                    reports.error(SpecRule::UnknownSetting, site, "Attribute outside of a block", detail);
+                    reports.error(SpecRule::UnknownSetting, site, "Argument outside of a block", detail);
                 }
             }
         }
@@ -293,15 +299,18 @@ impl<'a> Blocks<'a> {
 
 fn describe_unknown(name: &str) -> String {
     if name == "module" {
-        return "Modules are not supported yet. Put the blocks into this directory.".to_owned();
+        return "Modules are not supported yet. Move the module's blocks into this directory.".to_owned();
     }
     let shown = text::quoted(name);
     if blocks::IN_CLUSTER.blocks.contains(&name) {
-        return format!("{shown} belongs into a cluster block: cluster \"NAME\" {{ {name} … }}.");
+        return format!("A {shown} block must be inside a cluster block: cluster \"NAME\" {{ {name} … }}.");
     }
     match text::did_you_mean(name, TOP_LEVEL) {
-        Some(near) => format!("{shown} is not known here. Did you mean {near}?"),
-        None => format!("{shown} is not known here. A spec has {} blocks.", text::listed(TOP_LEVEL)),
+        Some(near) => format!("Blocks of type {shown} are not expected here. Did you mean {near}?"),
+        None => format!(
+            "Blocks of type {shown} are not expected here. The top-level block types are {}.",
+            text::listed(TOP_LEVEL)
+        ),
     }
 }
 
@@ -313,7 +322,7 @@ fn evaluate(blocks: &Blocks, files: &variables::Files, inputs: &Inputs, found: &
     variables::validate(&declared, cx);
     let settings = blocks::read_tool_settings(blocks.of("quorate"), cx);
     cx.names.clone_from(&inputs.names);
-    // Who has modules of his own may know more.
+    // Custom modules may define options that the built-in ones do not know.
     if settings.modules_dir.is_some() {
         (cx.names.options, cx.names.unfit) = (Vec::new(), None);
     }
@@ -325,8 +334,11 @@ fn evaluate(blocks: &Blocks, files: &variables::Files, inputs: &Inputs, found: &
             && let Some(first) = names.insert(name.clone(), read.site)
         {
             let line = cx.sources.line_seen_from(*file, first);
-            let detail = format!("Another cluster is called \"{name}\" ({line}). Names are unique in a spec.");
-            cx.reports.error(SpecRule::Duplicate, read.site, "Cluster declared twice", detail);
+            let detail = format!(
+                "A cluster named \"{name}\" was already declared on {line}. Cluster names must be unique within a \
+                 spec."
+            );
+            cx.reports.error(SpecRule::Duplicate, read.site, "Duplicate cluster", detail);
         }
         taken.extend(read.name.map(|name| (name, read.taken)));
         drift.extend(read.cluster.as_ref().map(|cluster| (cluster.name.clone(), read.drift)));
@@ -336,11 +348,11 @@ fn evaluate(blocks: &Blocks, files: &variables::Files, inputs: &Inputs, found: &
     if blocks.of("cluster").is_empty() {
         let files: Vec<String> = found.spec.iter().map(|path| source::shown_path(path)).collect();
         let detail = format!(
-            "Nothing in {} declares one: cluster \"prod\" {{ … }}.",
+            "No cluster is declared in {}. Add a block such as cluster \"prod\" {{ … }}.",
             text::listed(files.iter().map(String::as_str).take(5))
         );
         if !cx.reports.has_errors() {
-            cx.reports.error_outside(SpecRule::Missing, "No cluster", detail);
+            cx.reports.error_outside(SpecRule::Missing, "Missing cluster block", detail);
         }
     }
     (!clusters.is_empty()).then(|| Spec { dir: cx.dir.to_owned(), settings, clusters, drift })

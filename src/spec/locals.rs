@@ -1,4 +1,4 @@
-//! `locals`: named expressions that may use each other, in any order, but not in a circle.
+//! `locals`: named expressions that can refer to each other in any order, as long as there is no cycle.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +12,7 @@ use super::rule::SpecRule;
 use super::source::{FileId, Site};
 use super::text;
 
-/// From how many locals circles are searched: each search goes through all of them.
+/// The maximum number of locals to start a cycle search from. Each search can visit all locals.
 const MOST_EXAMINED: usize = 200;
 
 struct Local<'a> {
@@ -22,7 +22,7 @@ struct Local<'a> {
     needs: BTreeSet<String>,
 }
 
-/// Finds what an expression needs: every `local.name` in it.
+/// Collects the dependencies of an expression: every `local.name` in it.
 #[derive(Default)]
 struct Needs(BTreeSet<String>);
 
@@ -38,11 +38,11 @@ impl Visit for Needs {
     }
 }
 
-/// Evaluates all locals, each after those it needs; one that needs itself is reported with the way round.
+/// Evaluates all locals in dependency order, and reports each cycle with its path.
 pub fn resolve(blocks: &[(FileId, &Block)], cx: &mut Cx) {
     let locals = collect(blocks, cx);
     let order = sort(&locals);
-    // All names are known before the first is evaluated: what is in a circle fails without a second error.
+    // Declare all names before evaluating, so that a reference into a cycle fails without a second error.
     cx.scope.locals = locals.keys().map(|name| (name.clone(), None)).collect();
     report_circles(&locals, &order, cx);
     for name in order {
@@ -61,8 +61,8 @@ fn collect<'a>(blocks: &[(FileId, &'a Block)], cx: &mut Cx) -> BTreeMap<String, 
             cx.reports.error(
                 SpecRule::Label,
                 outer,
-                "Label on locals",
-                "A locals block has no label: locals { name = value }.",
+                "Extraneous label for locals",
+                "A locals block takes no labels: locals { name = value }.",
             );
         }
         for structure in &block.body {
@@ -71,10 +71,9 @@ fn collect<'a>(blocks: &[(FileId, &'a Block)], cx: &mut Cx) -> BTreeMap<String, 
                 Structure::Block(inner) => {
                     let site = site_of(*file, &inner.ident, outer);
                     let name = inner.ident.as_str();
-                    let detail =
-                        format!("A locals block holds lines such as name = value only: write {name} = {{ … }}");
-                    cx.reports.error(SpecRule::UnknownSetting, site, "Unknown block", detail);
-                    // What uses it is not wrong as well.
+                    let detail = format!("Blocks are not allowed in locals. Use an argument instead: {name} = {{ … }}");
+                    cx.reports.error(SpecRule::UnknownSetting, site, "Unsupported block type", detail);
+                    // Suppress follow-on errors for references to it.
                     cx.reports.mark_unread(name);
                     continue;
                 }
@@ -83,8 +82,8 @@ fn collect<'a>(blocks: &[(FileId, &'a Block)], cx: &mut Cx) -> BTreeMap<String, 
             let site = site_of(*file, &attribute.key, outer);
             if let Some(first) = locals.get(&name) {
                 let line = cx.sources.line_seen_from(*file, first.site);
-                let detail = format!("Local {} is set on {line} already.", text::quoted(&name));
-                cx.reports.error(SpecRule::Duplicate, site, "Local set twice", detail);
+                let detail = format!("A local value named {} was already defined on {line}.", text::quoted(&name));
+                cx.reports.error(SpecRule::Duplicate, site, "Duplicate local value definition", detail);
                 continue;
             }
             let mut needs = Needs::default();
@@ -95,7 +94,7 @@ fn collect<'a>(blocks: &[(FileId, &'a Block)], cx: &mut Cx) -> BTreeMap<String, 
     locals
 }
 
-/// The names in an order in which each comes after what it needs; those in circles, and what needs them, are left out.
+/// Returns the names in dependency order, omitting locals that are in a cycle or depend on one.
 fn sort(locals: &BTreeMap<String, Local>) -> Vec<String> {
     let mut waiting: BTreeMap<&str, usize> = BTreeMap::new();
     let mut needed_by: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
@@ -130,7 +129,7 @@ fn report_circles(locals: &BTreeMap<String, Local>, order: &[String], cx: &mut C
             continue;
         }
         let circle = circle_from(name, locals, &done);
-        // Those that only lead into a circle are not wrong themselves.
+        // A local that only depends on a cycle is not itself an error.
         if circle.first() != circle.last() || circle.first() != Some(&name.as_str()) {
             continue;
         }
@@ -146,15 +145,15 @@ fn report_circle(site: Site, circle: &[&str], cx: &mut Cx) -> Failed {
     const MOST_SHOWN: usize = 10;
     let mut way: Vec<String> = circle.iter().take(MOST_SHOWN).map(|name| format!("local.{name}")).collect();
     if circle.len() > MOST_SHOWN {
-        way.push(format!("… ({} in all)", circle.len() - 1));
+        way.push(format!("… ({} in total)", circle.len() - 1));
     }
-    let detail = format!("{}: no value can be found for any of them.", way.join(" needs "));
-    cx.reports.error(SpecRule::Expression, site, "Locals in a circle", detail)
+    let detail = format!("These local values depend on each other: {}.", way.join(" -> "));
+    cx.reports.error(SpecRule::Expression, site, "Cycle in local values", detail)
 }
 
-/// Follows needs from a name until one comes up again; from the name back to itself when it is in the circle.
+/// Returns the dependency path from `start` back to itself, or an empty path if `start` is not in a cycle.
 fn circle_from<'a>(start: &'a str, locals: &'a BTreeMap<String, Local>, done: &BTreeSet<&String>) -> Vec<&'a str> {
-    // Breadth first, so that the shortest way round is shown.
+    // Search breadth-first to find the shortest cycle.
     let mut came_from: BTreeMap<&str, &str> = BTreeMap::new();
     let mut queue = std::collections::VecDeque::from([start]);
     while let Some(name) = queue.pop_front() {

@@ -1,5 +1,5 @@
-//! What is wrong with the value of a variable: each part that is not of the type asked for, with the way to it, and
-//! where that part stands in the text it was written in.
+//! Type errors in a variable's value: each element that has the wrong type, with its path and its location in the
+//! source.
 
 use std::fmt;
 
@@ -11,60 +11,60 @@ use super::json;
 use super::source::Site;
 use super::text;
 
-/// Of the parts of one value that are wrong, so many are told.
+/// The maximum number of type errors reported for one value.
 const MOST_TOLD: usize = 20;
 
-/// One step from a value into it.
+/// One step in a path into a value.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Step {
     Key(String),
     Index(usize),
 }
 
-/// One part that is wrong.
+/// A type error in one element.
 #[derive(Debug, Default)]
 pub struct Wrong {
-    /// From the innermost value outwards.
+    /// The path to the element, innermost step first.
     way: Vec<Step>,
-    /// The positions in `way` of keys that come from the value, not from its type.
+    /// The positions in `path` of keys that come from the value, not from its type.
     map_keys: Vec<usize>,
-    /// The value is sensitive, so the message shows no part of it.
+    /// Whether the value is sensitive, in which case the message shows no part of it.
     is_hidden: bool,
     needed: String,
     /// A key of the value that resembles the missing attribute.
     similar: Option<String>,
-    /// What is there instead; `None` where nothing is.
+    /// A description of the actual value, or `None` if it is missing.
     seen: Option<String>,
-    /// The attribute that is not there.
+    /// The name of the missing attribute.
     missing: Option<String>,
 }
 
-/// One of them, as it is told.
+/// A type error with its message and location.
 pub struct Told {
     pub site: Site,
     pub text: String,
-    /// The attribute that is not there, if that is wrong.
+    /// The name of the missing attribute, if that is the error.
     pub missing: Option<String>,
 }
 
-/// All parts of a value that are wrong; at least one.
+/// All type errors in a value. There is at least one.
 #[derive(Debug)]
 pub struct Mismatch(Vec<Wrong>);
 
 impl Mismatch {
-    /// The value itself is wrong.
+    /// Creates an error for the value itself.
     pub fn here(needed: String, seen: String) -> Self {
         Self(vec![Wrong { needed, seen: Some(seen), ..Wrong::default() }])
     }
 
-    /// An attribute of it is missing.
+    /// Creates an error for a missing attribute.
     pub fn missing(name: &str, similar: Option<&str>) -> Self {
-        let needed = format!("the attribute {} is missing", text::quoted(name));
+        let needed = format!("attribute {} is required", text::quoted(name));
         let (missing, similar) = (Some(name.to_owned()), similar.map(str::to_owned));
         Self(vec![Wrong { needed, missing, similar, ..Wrong::default() }])
     }
 
-    /// The same, seen from the map that has the value under this key.
+    /// Prefixes each path with a map key.
     #[must_use]
     pub fn inside_map(mut self, key: &str) -> Self {
         for wrong in &mut self.0 {
@@ -73,7 +73,7 @@ impl Mismatch {
         self.inside(&Step::Key(key.to_owned()))
     }
 
-    /// The same, seen from the value around it.
+    /// Prefixes each path with `step`.
     #[must_use]
     pub fn inside(mut self, step: &Step) -> Self {
         for wrong in &mut self.0 {
@@ -82,7 +82,7 @@ impl Mismatch {
         self
     }
 
-    /// The same, without what the value is.
+    /// Hides the value in the messages.
     #[must_use]
     pub fn hidden(mut self) -> Self {
         for wrong in &mut self.0 {
@@ -91,7 +91,7 @@ impl Mismatch {
         self
     }
 
-    /// All parts, or what is wrong with each that is not right.
+    /// Collects all results, or the errors of every element that failed.
     pub fn all<T>(parts: impl Iterator<Item = Result<T, Self>>) -> Result<Vec<T>, Self> {
         let (mut right, mut wrong) = (Vec::new(), Vec::new());
         for part in parts {
@@ -103,7 +103,7 @@ impl Mismatch {
         if wrong.is_empty() { Ok(right) } else { Err(Self(wrong)) }
     }
 
-    /// What is told, each part with its place, and how many more there are.
+    /// Returns the errors to report with their locations, and the number omitted.
     pub fn told(&self, site_of: impl Fn(&Wrong) -> Site) -> (Vec<Told>, usize) {
         let tell =
             |wrong: &Wrong| Told { site: site_of(wrong), text: wrong.to_string(), missing: wrong.missing.clone() };
@@ -137,16 +137,16 @@ impl fmt::Display for Wrong {
         }
         f.write_str(&self.needed)?;
         match (&self.seen, &self.similar) {
-            (Some(_), _) if self.is_hidden => f.write_str(", and this is a sensitive value"),
-            (Some(seen), _) => write!(f, ", and this is {seen}"),
-            (None, Some(similar)) if !self.is_hidden => write!(f, " (is it {}?)", text::quoted(similar)),
+            (Some(_), _) if self.is_hidden => f.write_str(", but got a sensitive value"),
+            (Some(seen), _) => write!(f, ", but got {seen}"),
+            (None, Some(similar)) if !self.is_hidden => write!(f, " (is {} a typo?)", text::quoted(similar)),
             (None, _) => Ok(()),
         }
     }
 }
 
 impl Wrong {
-    /// Where it stands in an expression at `site`.
+    /// Returns the location of the element within the expression at `site`.
     pub fn site_in(&self, expression: &Expression, site: Site) -> Site {
         let (mut expression, mut site) = (expression, site);
         for step in self.way.iter().rev() {
@@ -157,7 +157,7 @@ impl Wrong {
         site
     }
 
-    /// Where it stands in the JSON at `site`, of a file with this text.
+    /// Returns the location of the element within the JSON at `site`. `file` is the text of the file.
     pub fn site_in_json(&self, file: &str, mut site: Site) -> Site {
         for step in self.way.iter().rev() {
             let Some(part) = file.get(site.start..site.end).and_then(|value| json::place_of(value, step)) else {
@@ -175,14 +175,14 @@ fn part_of<'e>(expression: &'e Expression, step: &Step) -> Option<&'e Expression
         (Expression::Array(items), Step::Index(index)) => items.get(*index),
         (Expression::Object(items), Step::Key(wanted)) => {
             let named = items.iter().filter(|(key, _)| name_of(key) == Some(wanted));
-            // Of a key that is there twice, the last one counts.
+            // For a duplicate key, the last one wins.
             named.last().map(|(_, value)| value.expr())
         }
         _ => None,
     }
 }
 
-/// The key of an object where it is written out.
+/// Returns an object key if it is a literal.
 pub fn name_of(key: &hcl_edit::expr::ObjectKey) -> Option<&str> {
     key.as_ident().map(Ident::as_str).or_else(|| key.as_expr().and_then(Expression::as_str))
 }

@@ -1,12 +1,13 @@
-//! Spec: reads HCL and says what a person declared.
+//! Loads and validates the HCL spec.
 //!
-//! In come the `.hcl` files of one directory, variable values and the environment; out goes a [`model::Spec`], or all
-//! errors at once, each with file, line, column and snippet. This room never talks to a host and never decides what
-//! to do.
+//! The inputs are the `.hcl` files of one directory, variable values and the environment. The result is a
+//! [`model::Spec`], or all errors at once, each with file, line, column and snippet. This module never contacts a host
+//! and makes no planning decisions.
 //!
-//! The way of a text: `source` reads it, `scan` splits it into tokens and refuses what would harm the parser, `parse`
-//! makes a syntax tree, `variables` and `locals` find values for names, `eval` and `functions` evaluate as OpenTofu does,
-//! `blocks` reads and checks, each block in a file of its own, through `section`. `format` lays out text.
+//! `source` reads a file, `scan` tokenizes it and rejects input that the parser cannot handle safely, and `parse`
+//! builds a syntax tree. `variables` and `locals` resolve names, and `eval` and `functions` evaluate expressions as
+//! OpenTofu does. `blocks` decodes and validates each block through `section`, with one file per block type. `format`
+//! formats source text.
 
 mod blocks;
 pub(crate) mod capabilities;

@@ -1,4 +1,4 @@
-//! What a spec says, evaluated and checked. Plain data: nothing here reads a file.
+//! The evaluated and validated spec. This is plain data: nothing here reads a file.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -8,24 +8,25 @@ use serde::{Deserialize, Serialize};
 
 use crate::units::{Age, Bytes, ClusterName, MemberName, Minor, Sha256, Span, Version};
 
-/// A whole spec: everything below one directory, with variables, locals and functions evaluated away.
+/// The spec of one directory, with all variables, locals and functions evaluated.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Spec {
-    /// The directory the spec was read from; relative paths in it start here.
+    /// The directory that the spec was read from. Relative paths are resolved against it.
     pub dir: PathBuf,
     pub settings: ToolSettings,
     /// At least one; names are unique.
     pub clusters: Vec<Cluster>,
-    /// The `drift` block of each cluster. It decides nothing of a plan, and is no part of what a plan declares.
+    /// The `drift` block of each cluster. It does not affect plans and is not stored in them.
     pub drift: BTreeMap<ClusterName, DriftPolicy>,
 }
 
 /// The `quorate` block.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ToolSettings {
-    /// Where runs, backups and downloads are kept: `state "local" { path = … }`; `.quorate` beside the spec by default.
+    /// The directory for runs, backups and downloads, set by `state "local" { path = … }`. Defaults to `.quorate` next
+    /// to the spec.
     pub state_dir: PathBuf,
-    /// A folder of the user's own over what is built in, laid out as `modules/`.
+    /// A user directory, laid out like `modules/`, that overrides the built-in modules.
     pub modules_dir: Option<PathBuf>,
 }
 
@@ -35,42 +36,43 @@ pub struct ToolSettings {
 pub struct Cluster {
     pub name: ClusterName,
     pub version: Version,
-    /// Which release of a minor on the way to it is taken, where it is not the latest that is known.
+    /// The release to use for an intermediate minor version, instead of the latest known one.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub via: BTreeMap<Minor, Version>,
-    /// In the order of the spec; at least one; names and addresses are unique.
+    /// The members, in spec order. There is at least one, and names and addresses are unique.
     pub members: Vec<Member>,
     pub runtime: Runtime,
-    /// In the order of the spec: the first that has a release serves it. Upstream's when none is declared.
+    /// The release sources, in spec order. The first that has a release is used. Defaults to upstream.
     pub releases: Vec<ReleaseSource>,
     pub client: ClientAccess,
-    /// etcd options that are declared, by flag name without dashes; the values as etcd reads them. The others are left alone.
+    /// The declared etcd options, keyed by flag name without dashes, with values as etcd reads them. Other options are
+    /// left unchanged.
     pub settings: BTreeMap<String, String>,
     pub rollout: Rollout,
     pub backup: BackupPolicy,
     pub rollback_points: RollbackPoints,
 }
 
-/// One `member` block, with what its cluster says for all filled in.
+/// One `member` block, with the cluster's defaults applied.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Member {
     pub name: MemberName,
-    /// Where the host is reached, and by default where the member listens: an IP address or a host name.
+    /// The IP address or host name of the host. By default, the member also listens on it.
     pub address: String,
     pub connection: Connection,
-    /// `http://ADDRESS:2379` unless said otherwise. When a cluster is adopted, what etcd itself says is used.
+    /// Defaults to `http://ADDRESS:2379`. An adopted cluster uses the URL that etcd reports.
     pub client_url: Option<String>,
-    /// `http://ADDRESS:2380` unless said otherwise.
+    /// Defaults to `http://ADDRESS:2380`.
     pub peer_url: Option<String>,
-    /// Where the data of a member that is created goes; for an adopted one, where it must be.
+    /// The data directory. A new member is created with it, and an adopted member must already use it.
     pub data_dir: Option<String>,
-    /// Its systemd unit, where that is not the one of the runtime.
+    /// The member's systemd unit, if it differs from the runtime's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unit: Option<String>,
 }
 
-/// How a member's host is reached.
+/// How to connect to a member's host.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "type", rename_all = "kebab-case")]
@@ -82,26 +84,27 @@ pub enum Connection {
     Ssh(Ssh),
 }
 
-/// An SSH connection by the system's `ssh`: what `~/.ssh/config` says is honoured.
+/// A connection through the system's `ssh`, which honors `~/.ssh/config`.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Ssh {
-    /// What `ssh` is told to connect to: the member's address unless `host` says otherwise (an alias of ~/.ssh/config).
+    /// The destination passed to `ssh`: the member's address, unless `host` sets another, such as an alias in
+    /// ~/.ssh/config.
     pub destination: String,
     pub user: Option<String>,
     pub port: Option<u16>,
     pub identity_file: Option<PathBuf>,
-    /// Instead of ~/.ssh/config.
+    /// The file to use instead of ~/.ssh/config.
     pub config_file: Option<PathBuf>,
-    /// Instead of ~/.ssh/known_hosts.
+    /// The file to use instead of ~/.ssh/known_hosts.
     pub known_hosts_file: Option<PathBuf>,
     pub connect_timeout: Span,
-    /// For so long a connection that was lost is made again.
+    /// How long to keep trying to reconnect after the connection is lost.
     pub reconnect_for: Span,
     pub become_: Become,
 }
 
-/// Whether commands run as the user that logged in, or through `sudo -n`.
+/// Whether commands run as the login user or through `sudo -n`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
@@ -122,32 +125,32 @@ pub enum Runtime {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Systemd {
-    /// With its `.service`; `etcd.service` unless said otherwise. A member may have its own.
+    /// The unit name, including `.service`. Defaults to `etcd.service`. A member can override it.
     pub unit: String,
     pub ownership: Ownership,
-    /// Where the binaries of a created member go. An adopted one keeps its own path.
+    /// The directory for the binaries of a new member. An adopted member keeps its existing path.
     pub bin_dir: String,
-    /// The account a created member runs as.
+    /// The account that a new member runs as.
     pub user: String,
-    /// Where releases are staged and old binaries kept.
+    /// The directory for staged releases and old binaries.
     #[serde(default = "store_dir")]
     pub store_dir: String,
 }
 
-/// `/usr/local/lib/quorate`.
+/// Returns the default store directory, `/usr/local/lib/quorate`.
 #[must_use]
 pub fn store_dir() -> String {
     "/usr/local/lib/quorate".to_owned()
 }
 
-/// Whose the unit file and the flags are.
+/// Who owns the unit file and the flags.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum Ownership {
-    /// Somebody else's: only what is declared is changed (`adopt = true`).
+    /// The user or another tool owns them, and quorate changes only what the spec declares (`adopt = true`).
     Adopted,
-    /// Made by quorate from the template of the runtime.
+    /// Quorate generates them from the runtime's template.
     Managed,
 }
 
@@ -155,7 +158,7 @@ pub enum Ownership {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Process {
-    /// One folder a member below it: binary, arguments, log, data. Absolute.
+    /// An absolute path. Each member has a subdirectory with its binary, arguments, log and data.
     pub dir: String,
 }
 
@@ -179,45 +182,46 @@ impl ReleaseSource {
     }
 }
 
-/// A declared source. In `url`, `${version}`, `${arch}` and `${os}` stand for what is wanted.
+/// A declared release source. In `url`, `${version}`, `${arch}` and `${os}` are filled in for each release.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct UrlSource {
-    /// The template text after everything but the three names above was evaluated; the three stand in it as
-    /// `{version}`, `{arch}`, `{os}` inside `\u{1}`…`\u{2}` (see [`UrlSource::expand`]).
-    /// `https://`, `http://` (only with a checksum), or `file://` naming a .tar.gz or a folder with the binaries.
+    /// The URL template, fully evaluated except for `version`, `arch` and `os`. These names remain as placeholders
+    /// between `\u{1}` and `\u{2}` (see [`UrlSource::expand`]). The scheme is `https://`, `http://` (requires a
+    /// checksum), or `file://` for a .tar.gz or a directory with the binaries.
     pub url: String,
-    /// Pinned digests of what `url` serves, keyed `VERSION-ARCH` (or `VERSION` for all architectures).
+    /// The pinned digests of the archives at `url`, keyed by `VERSION-ARCH`, or by `VERSION` for all architectures.
     pub sha256: BTreeMap<String, Sha256>,
-    /// Where a `SHA256SUMS` file is, by the same kind of template.
+    /// The URL template of a `SHA256SUMS` file.
     pub sha256sums: Option<String>,
 }
 
 impl UrlSource {
-    /// The template of upstream's archives: the `url` of a `release` block that only gives checksums.
+    /// Returns the URL template of the upstream archives. It is the `url` of a `release` block that sets only
+    /// checksums.
     pub(crate) fn upstream_url() -> String {
         let [version, os, arch] = ["version", "os", "arch"].map(Self::placeholder);
         format!("https://github.com/etcd-io/etcd/releases/download/v{version}/etcd-v{version}-{os}-{arch}.tar.gz")
     }
 
-    /// Marks a name inside a template text that is filled in per release, not when the spec is read.
+    /// Returns the placeholder for a name that is filled in per release, not when the spec is loaded.
     #[must_use]
     pub fn placeholder(name: &str) -> String {
         format!("\u{1}{name}\u{2}")
     }
 
-    /// Whether a text belongs to it that a saved plan does not hold.
+    /// Returns whether a secret was removed when the plan was saved.
     fn has_sealed(&self) -> bool {
         [Some(&self.url), self.sha256sums.as_ref()].into_iter().flatten().any(|url| url.contains(SEALED))
     }
 
-    /// The same, fit to be stored in a plan.
+    /// Returns a copy without secrets, for storing in a plan.
     fn sealed(&self) -> Self {
         let sha256sums = self.sha256sums.as_deref().map(without_secrets);
         Self { url: without_secrets(&self.url), sha256: self.sha256.clone(), sha256sums }
     }
 
-    /// Fills in a template text for one release.
+    /// Fills in a URL template for one release.
     #[must_use]
     pub fn expand(template: &str, version: &Version, arch: &str, os: &str) -> String {
         template
@@ -227,18 +231,19 @@ impl UrlSource {
     }
 }
 
-/// Stands in a saved plan for what may be secret in a URL. A plan does not rest on that: it may be another one by the time of
-/// the apply.
+/// Replaces the potentially secret part of a URL in a saved plan. The plan does not depend on that part, so it may
+/// change before the apply.
 const SEALED: &str = "(sealed)";
 
-/// A URL, or the template of one, without its query: a token may stand there. (A user and password in it are refused.)
+/// Removes the query from a URL or URL template, because it may contain a token. (URLs with a user and password are
+/// rejected.)
 fn without_secrets(url: &str) -> String {
     url.split_once('?').map_or_else(|| url.to_owned(), |(place, _)| format!("{place}?{SEALED}"))
 }
 
 impl Cluster {
-    /// How one member is run: as the cluster says it for all, with what the member says of its own. What is about one member asks
-    /// this, and not `runtime`.
+    /// Returns the cluster's runtime with the member's overrides applied. Use this instead of `runtime` for anything
+    /// that concerns a single member.
     #[must_use]
     pub fn runtime_of(&self, name: &MemberName) -> Runtime {
         let own_unit = self.members.iter().find(|member| member.name == *name).and_then(|member| member.unit.as_ref());
@@ -250,28 +255,28 @@ impl Cluster {
         }
     }
 
-    /// Where clients reach a member, as long as nothing is known of it but what is declared.
+    /// Returns a member's client URL based on the spec alone.
     #[must_use]
     pub fn client_url(&self, member: &Member) -> String {
         let scheme = if self.settings.contains_key("cert-file") { "https" } else { "http" };
         member.client_url.clone().unwrap_or_else(|| format!("{scheme}://{}:2379", bracketed(&member.address)))
     }
 
-    /// Where other members reach it.
+    /// Returns a member's peer URL based on the spec alone.
     #[must_use]
     pub fn peer_url(&self, member: &Member) -> String {
         let scheme = if self.settings.contains_key("peer-cert-file") { "https" } else { "http" };
         member.peer_url.clone().unwrap_or_else(|| format!("{scheme}://{}:2380", bracketed(&member.address)))
     }
 
-    /// Whether a text belongs to it that a saved plan does not hold: then the spec has to be read again.
+    /// Returns whether a secret was removed when the plan was saved. If so, the spec must be loaded again.
     #[must_use]
     pub fn has_sealed(&self) -> bool {
         let of_source = |source: &ReleaseSource| matches!(source, ReleaseSource::Url(source) if source.has_sealed());
         self.client.has_sealed() || self.releases.iter().any(of_source)
     }
 
-    /// As a plan keeps it: without secrets.
+    /// Returns a copy without secrets, for storing in a plan.
     #[must_use]
     pub fn sealed(&self) -> Self {
         let of_source = |source: &ReleaseSource| match source {
@@ -282,25 +287,26 @@ impl Cluster {
     }
 }
 
-/// IPv6 addresses stand in brackets in a URL.
+/// Wraps an IPv6 address in brackets for use in a URL.
 fn bracketed(address: &str) -> String {
     if address.contains(':') && !address.starts_with('[') { format!("[{address}]") } else { address.to_owned() }
 }
 
-/// How to talk to etcd: the `client` block.
+/// The `client` block: how to connect to etcd.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct ClientAccess {
     pub ca: Option<Pem>,
     pub cert: Option<Pem>,
-    /// When nothing is declared and members serve TLS, the member's own certificate, key and CA are used.
+    /// The client key. If the spec sets no credentials and the members serve TLS, the member's own certificate, key and
+    /// CA are used.
     pub key: Option<Pem>,
-    /// Whom to ask as where authentication is on.
+    /// The user to log in as when authentication is enabled.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub login: Option<UserLogin>,
 }
 
-/// A user of etcd's own authentication.
+/// The credentials of an etcd user.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct UserLogin {
@@ -312,11 +318,11 @@ pub struct UserLogin {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum Password {
-    /// The text itself. Never stored or shown: serializing it is an error.
+    /// The plaintext password. It is never stored or shown, and serializing it is an error.
     #[serde(skip)]
     Inline(String),
-    /// What stands for it in a saved plan. Not its digest, by which a weak password could be found out; and a plan does not
-    /// rest on the password: it may be another one by the time of the apply.
+    /// The placeholder in a saved plan. It is not a digest, because a digest could reveal a weak password. The plan
+    /// does not depend on the password, so it may change before the apply.
     Sealed,
 }
 
@@ -330,13 +336,13 @@ impl std::fmt::Debug for Password {
 }
 
 impl ClientAccess {
-    /// Whether a text belongs to it that a saved plan does not hold.
+    /// Returns whether a secret was removed when the plan was saved.
     fn has_sealed(&self) -> bool {
         [&self.ca, &self.cert, &self.key].into_iter().any(|pem| matches!(pem, Some(Pem::Sealed(_))))
             || self.login.as_ref().is_some_and(|login| login.password == Password::Sealed)
     }
 
-    /// The same, fit to be stored in a plan.
+    /// Returns a copy without secrets, for storing in a plan.
     fn sealed(&self) -> Self {
         let seal = |pem: &Option<Pem>| pem.as_ref().map(Pem::sealed);
         let login = self.login.as_ref().map(|login| UserLogin { user: login.user.clone(), password: Password::Sealed });
@@ -351,15 +357,15 @@ impl ClientAccess {
 pub enum Pem {
     /// An absolute path on the member's host.
     OnHost(String),
-    /// The text itself, from `file()` on the controller. Never stored or shown: serializing it is an error.
+    /// The PEM text, read by `file()` on the controller. It is never stored or shown, and serializing it is an error.
     #[serde(skip)]
     Inline(String),
-    /// What stands for an inline text in a saved plan: its digest.
+    /// The digest that replaces inline PEM text in a saved plan.
     Sealed(Sha256),
 }
 
 impl Pem {
-    /// The same, fit to be stored: an inline text is replaced by its digest.
+    /// Returns a copy that is safe to store, with inline text replaced by its digest.
     #[must_use]
     pub fn sealed(&self) -> Self {
         match self {
@@ -379,39 +385,41 @@ impl std::fmt::Debug for Pem {
     }
 }
 
-/// The `rollout` block: how careful, and how long each wait may last.
+/// The `rollout` block: safety settings and timeouts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Rollout {
-    /// How long all members must stay healthy after each one. 10 s.
+    /// How long all members must stay healthy after each member is changed. Defaults to 10 s.
     pub soak: Span,
-    /// How long to wait between two rungs of a climb. None.
+    /// How long to wait between the rungs of a multi-version upgrade. Defaults to no wait.
     #[serde(default, skip_serializing_if = "Span::is_zero")]
     pub rung_soak: Span,
-    /// Where to stop and wait to be told to go on.
+    /// Where the run pauses until the user continues it.
     pub hold_before: Option<HoldPoint>,
     pub on_failure: OnFailure,
-    /// From start to healthy. 10 min: a large database takes long to open.
+    /// The timeout for a started member to become healthy. Defaults to 10 min, because a large database is slow to
+    /// open.
     pub ready_timeout: Span,
-    /// From SIGTERM to gone; never less than etcd itself may take. 60 s.
+    /// The timeout for a member to exit after SIGTERM. It is never shorter than etcd's own shutdown can take. Defaults
+    /// to 60 s.
     pub stop_timeout: Span,
-    /// For the cluster version to move once the last member is healthy. 60 s.
+    /// The timeout for the cluster version to change after the last member is healthy. Defaults to 60 s.
     pub version_timeout: Span,
-    /// For a member to catch up with the leader's raft index. 10 min.
+    /// The timeout for a member to catch up with the leader's raft index. Defaults to 10 min.
     pub catch_up_timeout: Span,
-    /// For a gate to hold before a member is stopped. 60 s.
+    /// The timeout for a gate to pass before a member is stopped. Defaults to 60 s.
     pub gate_timeout: Span,
-    /// The wait per member when v2 data is over 50 MB; by the guides 2 min.
+    /// The wait per member when v2 data exceeds 50 MB. Defaults to 2 min, as etcd's upgrade guides recommend.
     pub v2_settle: Span,
     /// Whether the data of all members is compared by HashKV before the first stop and at the end.
     pub compare_hashes: Toggle,
-    /// What is done about options that the new version does not accept.
+    /// How to handle options that the new version does not accept.
     #[serde(default)]
     pub settings: SettingsPolicy,
-    /// What is done about keys of the v2 API before a version that has none.
+    /// How to handle v2 keys before upgrading to a version without the v2 API.
     #[serde(default, skip_serializing_if = "V2Content::is_kept")]
     pub v2_content: V2Content,
-    /// Whether somebody may change users of etcd's authentication while a run works.
+    /// Whether etcd users may be changed during a run.
     #[serde(default, skip_serializing_if = "Users::may_change")]
     pub users: Users,
     #[serde(default, skip_serializing_if = "PreReleases::are_refused")]
@@ -420,14 +428,14 @@ pub struct Rollout {
     pub availability: Availability,
 }
 
-/// How it is seen what clients meet while a run works, and what is too much for them.
+/// How client availability is probed during a run, and how long a stall is allowed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Availability {
     pub probe: Probe,
-    /// Tries a second for each member. 5.
+    /// Probes per second for each member. Defaults to 5.
     pub rate: u32,
-    /// The longest stall of the cluster that is borne; without it, any.
+    /// The longest cluster stall that is allowed. Unlimited if unset.
     pub max_stall: Option<Span>,
 }
 
@@ -442,70 +450,70 @@ impl Availability {
         *self == Self::default()
     }
 
-    /// From one try to the next, of one member.
+    /// Returns the interval between two probes of one member.
     #[must_use]
     pub fn pause(&self) -> Duration {
         Duration::from_secs(1) / self.rate.max(1)
     }
 }
 
-/// What is asked of every member while a run works.
+/// The request used to probe each member during a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum Probe {
-    /// A read that a majority confirms, of a key that need not be there.
+    /// A linearizable read of a key that need not exist.
     Read,
-    /// A write of one key of quorate's own.
+    /// A write to a key dedicated to quorate.
     Write,
     Off,
 }
 
-/// What is done about options that the new version does not accept.
+/// How to handle options that the new version does not accept.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum SettingsPolicy {
-    /// They are refused: nothing is changed in what somebody else wrote.
+    /// Refuse the plan and leave the existing configuration unchanged.
     #[default]
     Keep,
-    /// They are rewritten, as part of the member's step.
+    /// Rewrite the options as part of the member's step.
     Rewrite,
 }
 
-/// What is done about keys of the v2 API before a version that has none.
+/// How to handle v2 keys before upgrading to a version without the v2 API.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "SpecV2Content"))]
 #[serde(rename_all = "kebab-case")]
 pub enum V2Content {
-    /// The rung is refused.
+    /// Refuse the rung.
     #[default]
     Keep,
-    /// They are deleted after a backup that holds them.
+    /// Delete the keys after taking a backup that contains them.
     Delete,
 }
 
 impl V2Content {
-    /// Plans say it only where it is otherwise.
+    /// Plans omit this default.
     fn is_kept(&self) -> bool {
         *self == Self::Keep
     }
 }
 
-/// Users, roles and passwords of etcd's authentication during a run.
+/// Whether etcd users, roles and passwords may change during a run.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum Users {
     #[default]
     MayChange,
-    /// Whoever declares it sees to it that nobody changes them.
+    /// The operator guarantees that they do not change.
     Frozen,
 }
 
 impl Users {
-    /// Plans say it only where it is otherwise.
-    #[allow(clippy::trivially_copy_pass_by_ref)] // as serde calls it
+    /// Plans omit this default.
+    #[allow(clippy::trivially_copy_pass_by_ref)] // serde passes a reference
     fn may_change(&self) -> bool {
         *self == Self::MayChange
     }
@@ -522,14 +530,14 @@ pub enum PreReleases {
 }
 
 impl PreReleases {
-    /// Plans say it only where it is so.
-    #[allow(clippy::trivially_copy_pass_by_ref)] // as serde calls it
+    /// Plans omit this default.
+    #[allow(clippy::trivially_copy_pass_by_ref)] // serde passes a reference
     fn are_refused(&self) -> bool {
         *self == Self::Refuse
     }
 }
 
-/// A switch with a name, where a `bool` would not say what is on.
+/// An on/off switch, used where a `bool` would be unclear.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
@@ -550,9 +558,9 @@ pub enum HoldPoint {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum OnFailure {
-    /// A member whose new binary does not come up gets its old one back; then the run halts.
+    /// If a member's new binary does not come up, roll the member back and then halt the run.
     RollbackMember,
-    /// The run halts and leaves the member as it is.
+    /// Halt the run and leave the member as it is.
     Halt,
 }
 
@@ -560,9 +568,9 @@ pub enum OnFailure {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct BackupPolicy {
-    /// A folder on the controller; `backups/` in the state directory unless said otherwise. Absolute.
+    /// An absolute path on the controller. Defaults to `backups/` in the state directory.
     pub dir: PathBuf,
-    /// How many backups of this cluster are kept.
+    /// The number of backups to keep for this cluster.
     pub keep: u32,
     pub verify: Verify,
 }
@@ -571,24 +579,25 @@ pub struct BackupPolicy {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum Verify {
-    /// Restore it, start it in a scratch place, compare what it holds with the live cluster.
+    /// Restore the backup into a scratch etcd and compare its contents with the live cluster.
     Restore,
-    /// Compare the digest that etcd sent along.
+    /// Check the digest that etcd sent with the snapshot.
     Hash,
 }
 
-/// The `drift` block: what counts as drift beside what differs from the spec, and who is told.
+/// The `drift` block: what counts as drift besides differences from the spec, and where to send notifications.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DriftPolicy {
-    /// A certificate that lasts no longer than this is told. 30 days.
+    /// Report certificates that expire within this time. Defaults to 30 days.
     pub certificates: Age,
-    /// How old the newest backup may be; without it, none has to be there.
+    /// The maximum age of the newest backup. If unset, no backup is required.
     pub backup: Option<Age>,
-    /// Whether the data of all members is compared by HashKV at each look. Off: it reads the whole database.
+    /// Whether each check compares the data of all members by HashKV. Off by default, because it reads the whole
+    /// database.
     pub compare_hashes: Toggle,
-    /// Names of checks that are not made: what they would find is meant.
+    /// The names of checks to skip because their findings are intended.
     pub ignore: BTreeSet<String>,
-    /// Where changes are sent.
+    /// The URL to notify of changes.
     pub webhook: Option<NoticeUrl>,
     /// The base URL of an Alertmanager.
     pub alertmanager: Option<NoticeUrl>,
@@ -607,7 +616,7 @@ impl Default for DriftPolicy {
     }
 }
 
-/// An `http` or `https` URL that may hold a token: never stored or shown.
+/// An `http` or `https` URL. It may contain a token, so it is never stored or shown.
 #[derive(Clone, PartialEq, Eq)]
 pub struct NoticeUrl(pub String);
 
@@ -622,6 +631,6 @@ impl std::fmt::Debug for NoticeUrl {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct RollbackPoints {
     pub enabled: Toggle,
-    /// A data directory larger than this is not copied, and the plan says so. 20 GB.
+    /// A larger data directory is not copied, and the plan reports that. Defaults to 20 GB.
     pub max_size: Bytes,
 }

@@ -1,11 +1,11 @@
-//! Names of attributes and blocks that are not known where they stand: what was meant, and where it belongs.
+//! Hints for unsupported arguments and blocks: what the user probably meant, and where it belongs.
 
 use super::blocks;
 use super::eval::Cx;
 use super::section::Known;
 use super::text;
 
-/// What other tools call the same, etcdctl among them.
+/// The names that other tools, such as etcdctl, use for our arguments.
 const ELSEWHERE: [(&str, &str); 19] = [
     ("cacert", "ca"),
     ("ca_cert", "ca"),
@@ -28,41 +28,38 @@ const ELSEWHERE: [(&str, &str); 19] = [
     ("path", "dir"),
 ];
 
-/// What people look for in a block, and how it is had: the name that messages have for the block, the attributes, what to do.
+/// Hints for arguments that users expect but that do not exist: the block's name in messages, the arguments, and the
+/// hint.
 const OTHERWISE: [(&str, &[&str], &str); 6] = [
     (
         "connection block",
         &["password", "ssh_password", "ssh_pass", "passphrase"],
-        "SSH is never asked for a password here: name a key (identity_file), or have an agent.",
+        "SSH password authentication is not supported. Set identity_file or use an SSH agent.",
     ),
     (
         "connection block",
         &["bastion", "bastion_host", "jump_host", "proxy_jump", "proxyjump", "gateway"],
-        "A host in between is named in ~/.ssh/config, by ProxyJump.",
+        "Configure a jump host with ProxyJump in ~/.ssh/config.",
     ),
     (
         "backup block",
         &["enabled", "enable"],
-        "A backup is always taken; with verify = \"hash\" it takes the least time.",
+        "Backups cannot be disabled. Set verify = \"hash\" for the fastest backup.",
     ),
     (
         "cluster block",
         &["peers", "nodes", "servers", "hosts", "endpoints", "initial_cluster"],
-        "Each member has a block of its own: member \"m1\" { address = \"10.0.0.11\" }.",
+        "Declare each member in its own block: member \"m1\" { address = \"10.0.0.11\" }.",
     ),
-    (
-        "cluster block",
-        &["config", "options", "flags", "args", "extra_args"],
-        "Options of etcd are declared in settings = { … }.",
-    ),
+    ("cluster block", &["config", "options", "flags", "args", "extra_args"], "Set etcd options in settings = { … }."),
     (
         "member block",
         &["settings"],
-        "All members have the same options of etcd: settings = { … } stands in the cluster block.",
+        "All members share the same etcd options. Move settings = { … } to the cluster block.",
     ),
 ];
 
-/// The one of these names that is meant, where `name` is none of them.
+/// Returns the known name that the user probably meant, or `None` if `name` is itself known.
 pub fn meant(name: &str, known: &[&'static str]) -> Option<&'static str> {
     if known.contains(&name) {
         return None;
@@ -75,18 +72,18 @@ pub fn meant(name: &str, known: &[&'static str]) -> Option<&'static str> {
 pub fn nearest(name: &str, what: &str, known: &[&'static str], section: &str) -> String {
     match meant(name, known) {
         Some(near) => format!("Did you mean {near}?"),
-        None if known.is_empty() => format!("A {section} has none."),
-        None => format!("As {what}, a {section} may have {}.", text::listed(known.iter().copied())),
+        None if known.is_empty() => format!("A {section} accepts no {what}."),
+        None => format!("Valid {what} in a {section}: {}.", text::listed(known.iter().copied())),
     }
 }
 
-/// What is done about an attribute that is not known in a section.
+/// Returns the hint for an unsupported argument in a section.
 pub fn instead(name: &str, known: &Known, section: &str, cx: &Cx) -> String {
     if known.blocks.contains(&name) {
-        return format!("{name} is a block: write {} {{ … }}, without \"=\".", opening(name));
+        return format!("{name} is a block. Write {} {{ … }}, without \"=\".", opening(name));
     }
     if meant(name, known.attributes).is_some() {
-        return nearest(name, "an attribute", known.attributes, section);
+        return nearest(name, "arguments", known.attributes, section);
     }
     let otherwise = OTHERWISE.iter().find(|(of, names, _)| *of == section && names.contains(&name));
     if let Some((_, _, how)) = otherwise {
@@ -101,12 +98,12 @@ pub fn instead(name: &str, known: &Known, section: &str, cx: &Cx) -> String {
     }
     let option = name.replace('_', "-");
     if cx.names.options.iter().any(|known| known.name == option) {
-        return format!("It is an option of etcd: write settings = {{ {option} = … }} in the cluster block.");
+        return format!("This is an etcd option. Set it in the cluster block: settings = {{ {option} = … }}.");
     }
-    nearest(name, "an attribute", known.attributes, section)
+    nearest(name, "arguments", known.attributes, section)
 }
 
-/// How a block of a kind begins.
+/// Returns an example header for a block type.
 fn opening(name: &str) -> &str {
     match name {
         "connection" => "connection \"ssh\"",

@@ -1,4 +1,4 @@
-//! Numbers as OpenTofu has them: binary floating point with a 512-bit mantissa, rounded to nearest even.
+//! Numbers that behave like OpenTofu's: binary floating point with a 512-bit mantissa, rounded to nearest even.
 //!
 //! Exact decimals would be simpler to explain, but `floor(0.59 * 100)` would then differ between the two tools.
 
@@ -42,7 +42,7 @@ impl Number {
         Self::from_digits(sign, &[whole, fraction].concat(), power)
     }
 
-    /// `digits * 10^power`.
+    /// Computes `digits * 10^power`.
     fn from_digits(sign: Sign, digits: &str, power: i64) -> Option<Self> {
         let scale = u32::try_from(power.unsigned_abs()).ok().filter(|scale| *scale as usize <= MAX_DIGITS)?;
         if digits.len() > MAX_DIGITS || !digits.bytes().all(|byte| byte.is_ascii_digit()) {
@@ -68,7 +68,7 @@ impl Number {
         in_range.then(|| Self { mantissa: BigInt::from_biguint(sign, magnitude), exponent })
     }
 
-    /// `dividend / divisor * 2^exponent`. The divisor is not zero.
+    /// Computes `dividend / divisor * 2^exponent`. The divisor must not be zero.
     fn quotient(dividend: &BigInt, divisor: &BigInt, exponent: i64) -> Option<Self> {
         let shift = PRECISION + 2 + divisor.bits();
         let shifted = dividend.magnitude() << shift;
@@ -79,7 +79,7 @@ impl Number {
         Self::rounded(BigInt::from_biguint(dividend.sign() * divisor.sign(), magnitude), exponent - shift as i64 - 1)
     }
 
-    /// Both mantissas scaled to the smaller exponent, and that exponent.
+    /// Returns both mantissas scaled to the smaller exponent, and that exponent.
     fn aligned(&self, other: &Self) -> (BigInt, BigInt, i64) {
         let exponent = self.exponent.min(other.exponent);
         (&self.mantissa << (self.exponent - exponent), &other.mantissa << (other.exponent - exponent), exponent)
@@ -132,18 +132,18 @@ impl Number {
         self.mantissa.sign() == Sign::Minus
     }
 
-    /// The value, if it is a whole number that fits `T`.
+    /// Returns the value if it is a whole number that fits `T`.
     pub fn to_integer<T: TryFrom<BigInt>>(&self) -> Option<T> {
         let shift = u64::try_from(self.exponent).ok()?;
         T::try_from(&self.mantissa << shift).ok()
     }
 
-    /// Roughly the length of its decimal form.
+    /// Returns the approximate length of the decimal form.
     pub fn weight(&self) -> u64 {
         (self.mantissa.bits() + self.exponent.unsigned_abs()) / 3
     }
 
-    /// All decimal digits of the magnitude.
+    /// Returns all decimal digits of the magnitude.
     pub fn exact_digits(&self) -> Decimal {
         // 2^-n is 5^n * 10^-n.
         let (base, power) = if self.exponent < 0 { (5_u8, self.exponent) } else { (2, 0) };
@@ -151,7 +151,7 @@ impl Number {
         Decimal::new(&(self.mantissa.magnitude() * scale).to_string(), power)
     }
 
-    /// The fewest decimal digits of the magnitude that parse back to the same number.
+    /// Returns the fewest decimal digits of the magnitude that parse back to the same number.
     pub fn shortest_digits(&self) -> Decimal {
         let exact = self.exact_digits();
         if self.exponent >= 0 && self.mantissa.bits() + self.exponent.unsigned_abs() <= PRECISION {

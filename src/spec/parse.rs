@@ -1,4 +1,4 @@
-//! Parses a source file. A syntax error ends the file: only the first is reported, with its location and a hint.
+//! Parses a source file. Only the first syntax error is reported, with its location and a hint.
 
 use std::ops::Range;
 
@@ -10,10 +10,10 @@ use super::scan::{self, Kind, Token};
 use super::source::{self, FileId, Site, Sources};
 use super::text;
 
-/// The stack that parsing and evaluation get: the depth of both is bounded, and this is several times what it needs.
+/// The stack size for parsing and evaluation. Both have a depth limit, and this is several times what they need.
 const STACK_BYTES: usize = 32 * 1024 * 1024;
 
-/// Does something in a thread of its own, because the caller's stack may be a small one.
+/// Runs `work` on a dedicated thread, because the caller's stack may be too small.
 pub fn with_stack<T: Send>(work: impl FnOnce() -> T + Send) -> Result<T, Diagnostic> {
     let worker = std::thread::Builder::new().name("spec".to_owned()).stack_size(STACK_BYTES);
     std::thread::scope(|scope| match worker.spawn_scoped(scope, work) {
@@ -42,7 +42,7 @@ pub fn parse(file: FileId, sources: &Sources, reports: &mut Reports) -> Body {
         match hcl_edit::parser::parse_body(text) {
             Ok(body) => return body,
             Err(error) => {
-                // At the end of a text the parser names its last byte, which may be inside a character.
+                // At the end of the input the parser reports the last byte, which may be inside a character.
                 let offset = place_of(text, error.message(), source::floor_boundary(text, error.location().offset()));
                 report(file, text, &error, offset, innermost(&items_of(&scan.tokens), offset).as_ref(), reports);
             }
@@ -52,7 +52,7 @@ pub fn parse(file: FileId, sources: &Sources, reports: &mut Reports) -> Body {
     Body::new()
 }
 
-/// The first `<<<<<<<` that git has left at the start of a line, outside strings and comments.
+/// Finds the first `<<<<<<<` merge conflict marker at the start of a line, outside heredocs and comments.
 fn conflict_marker(text: &str, tokens: &[Token]) -> Option<Range<usize>> {
     const MARKER: &str = "<<<<<<<";
     let is_quoted = |at: usize| {
@@ -63,19 +63,19 @@ fn conflict_marker(text: &str, tokens: &[Token]) -> Option<Range<usize>> {
     (!is_quoted(at)).then_some(at..at + MARKER.len())
 }
 
-/// An attribute, a block, or something that is neither, and how deep it is nested.
+/// An attribute, a block, or an invalid item, and the body that contains it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Item {
     range: Range<usize>,
-    /// Where what follows it begins: what is missing at its end is missed there.
+    /// The offset of the item's terminator. The parser reports an incomplete item there.
     until: usize,
-    /// The attribute's name; empty for the others.
+    /// The attribute's name. Empty for other items.
     name: Range<usize>,
-    /// Which body it is in: attributes with the same name in the same body are doubles.
+    /// The index of the containing body. Attributes with the same name in the same body are duplicates.
     body: usize,
 }
 
-/// The smallest item around an offset.
+/// Returns the smallest item that contains `offset`.
 fn innermost(items: &[Item], offset: usize) -> Option<Item> {
     items
         .iter()
@@ -84,13 +84,13 @@ fn innermost(items: &[Item], offset: usize) -> Option<Item> {
         .cloned()
 }
 
-const NEITHER: &str = "This is neither an attribute (name = value) nor a block (name \"label\" { … }).";
-/// What the parser says where neither an attribute nor a block nor the end of a block follows.
+const NEITHER: &str = "An argument (name = value) or a block (name \"label\" { … }) is required here.";
+/// The parser's message when it finds no attribute, block or closing brace.
 const NO_ITEM: &str = "invalid block body";
-/// What the parser says where a key has no value.
+/// The parser's message for an object key without a value.
 const NO_VALUE: &str = "invalid object value assignment";
 
-/// Of a value without "=" the parser has read some of it, and what follows, before it says so.
+/// Corrects the error offset for an object key without "=", where the parser reads ahead before it fails.
 fn place_of(text: &str, message: &str, offset: usize) -> usize {
     if !message.starts_with(NO_VALUE) {
         return offset;
@@ -99,14 +99,14 @@ fn place_of(text: &str, message: &str, offset: usize) -> usize {
     text[..offset].trim_end().trim_end_matches(is_part).len()
 }
 
-/// What the parser says where an element follows another one without a comma.
+/// Returns whether the parser's message indicates a missing comma between elements.
 fn is_between_elements(message: &str) -> bool {
     matches!(message, "expected `]`" | "expected `)` or expression")
         || message.starts_with("invalid object item; expected `}`")
 }
 
 enum Frame {
-    /// The body of a block; the block began at this offset in that body.
+    /// The body of a block that starts at offset `start` in the body `outer`.
     Body {
         start: usize,
         outer: usize,
@@ -119,7 +119,7 @@ fn items_of(tokens: &[Token]) -> Vec<Item> {
     let mut items = Vec::new();
     let mut frames: Vec<Frame> = Vec::new();
     let (mut body, mut bodies) = (0, 0);
-    // The item that is being read: where it starts, its name if it is an attribute, at which depth.
+    // The current item: its start offset, and its name if it is an attribute.
     let mut current: Option<(usize, Range<usize>)> = None;
     let mut last_end = 0;
     for (index, token) in tokens.iter().enumerate() {
@@ -181,30 +181,28 @@ fn report(
     let here = Site { file, start: offset, end: end_of_word(text, offset) };
     if message.contains("found redefined attribute") {
         let name = text[here.start..here.end].trim();
-        let detail = format!("{} was set before in this block. Keep one of the two.", text::quoted(name));
-        reports.error(SpecRule::Duplicate, here, "Attribute set twice", detail);
+        let detail = format!(
+            "The argument {} was already set in this block. Each argument may be set only once.",
+            text::quoted(name)
+        );
+        reports.error(SpecRule::Duplicate, here, "Duplicate argument", detail);
     } else if message.contains("found redefined object key") {
         let key = text[here.start..here.end].trim().trim_matches('"');
         reports.error(
             SpecRule::Duplicate,
             here,
-            "Key set twice",
-            format!("{} was set before in this map. Keep one of the two.", text::quoted(key)),
+            "Duplicate object key",
+            format!("The key {} was already set in this object. Each key may be set only once.", text::quoted(key)),
         );
     } else if message.contains("nested levels") {
         reports.error(
             SpecRule::Limits,
             here,
-            "Nested too deep",
-            "Expressions and blocks may be nested 64 deep, no deeper.",
+            "Nesting too deep",
+            "Expressions and blocks can be nested at most 64 levels deep.",
         );
     } else if message.contains("chained binary operators") {
-        reports.error(
-            SpecRule::Limits,
-            here,
-            "Expression too long",
-            "At most 128 operators may be chained in one expression.",
-        );
+        reports.error(SpecRule::Limits, here, "Expression too long", "An expression can chain at most 128 operators.");
     } else if message == "unexpected token" {
         let site = item.map_or(here, |item| Site { file, start: item.range.start, end: item.range.end });
         reports.error(SpecRule::Syntax, site, "Syntax error", NEITHER);
@@ -219,7 +217,8 @@ fn report(
     }
 }
 
-/// The parser goes back to the name of an attribute whose value begins as none can, and stops behind an escape that there is not.
+/// Moves the error offset to the actual mistake. The parser backtracks to the attribute name if the value starts with
+/// an invalid token, and it stops after an invalid escape sequence.
 fn better_place(text: &str, message: &str, offset: usize, item: Option<&Item>) -> usize {
     if message.starts_with("invalid escape") {
         return text[..source::floor_boundary(text, offset)].rfind('\\').unwrap_or(offset);
@@ -234,37 +233,37 @@ fn better_place(text: &str, message: &str, offset: usize, item: Option<&Item>) -
     }
 }
 
-/// What was expected, or better what is to be done.
+/// Returns a hint for a syntax error, or otherwise what the parser expected.
 fn advice(text: &str, message: &str, here: Site, item: Option<&Item>) -> String {
     if message.starts_with("invalid escape") {
-        return "A \"\\\" in a text is written twice: \"\\\\\".".to_owned();
+        return "To include a \"\\\" in a string, escape it as \"\\\\\".".to_owned();
     }
     if let Some(word) = unquoted(text, here.start) {
-        return format!("Text stands in quotes: \"{word}\".");
+        return format!("Strings must be quoted: \"{word}\".");
     }
     if is_between_elements(message) {
-        return "Between two elements stands a comma.".to_owned();
+        return "Elements must be separated by a comma.".to_owned();
     }
     if message.starts_with("invalid expression") {
-        return "A value is expected here: a string, number, list, map or name.".to_owned();
+        return "Expected a value: a string, number, list, map or reference.".to_owned();
     }
     if message.starts_with("invalid structure") && text[here.start..].starts_with(':') {
-        return "Write \"=\" in place of \":\".".to_owned();
+        return "Use \"=\" instead of \":\".".to_owned();
     }
     if message.starts_with(NO_VALUE) {
-        return "Between a key and its value stands \"=\".".to_owned();
+        return "Expected \"=\" between the key and its value.".to_owned();
     }
     let is_body = message.starts_with(NO_ITEM);
     if is_body && let Some(directive) = item.and_then(|item| open_directive(&text[item.range.clone()])) {
-        return format!("A text holds %{{ {directive} … }} without its %{{ end{directive} }}.");
+        return format!("The %{{ {directive} … }} directive is missing its %{{ end{directive} }}.");
     }
     let begins_value = |item: &Item| text.get(item.name.end..here.start).is_some_and(|between| between.trim() == "=");
     if is_body && item.is_some_and(begins_value) {
         let value = text[here.start..].lines().next().unwrap_or_default();
         let placeholder = value.find('>').filter(|_| value.starts_with('<')).map(|end| &value[..=end]);
         return match placeholder {
-            Some(it) => format!("{it} stands for something: put that here, in quotes."),
-            None => "A value is expected here: a string, number, list, map or name.".to_owned(),
+            Some(it) => format!("{it} is a placeholder. Replace it with the real value, in quotes."),
+            None => "Expected a value: a string, number, list, map or reference.".to_owned(),
         };
     }
     if is_body && begins_line(text, here.start) {
@@ -272,18 +271,18 @@ fn advice(text: &str, message: &str, here: Site, item: Option<&Item>) -> String 
     }
     let mut detail = format!("{}.", sentence(message));
     if message.starts_with("expected newline") && text[here.start..].starts_with('}') {
-        detail.push_str(" The brace that ends a block of several lines has its own.");
+        detail.push_str(" The closing brace of a multi-line block must be on its own line.");
     }
     if message == "expected `{`" {
-        detail.push_str(" For an attribute, write \"=\" before its value.");
+        detail.push_str(" To set an argument, write \"=\" before its value.");
     }
     if is_body && on_one_line(text, item) {
-        detail.push_str(" A block on one line holds one attribute; give each its own line.");
+        detail.push_str(" A single-line block can contain only one argument. Put each argument on its own line.");
     }
     detail
 }
 
-/// A value that lacks its quotes: a path, or a word that starts with a digit, such as `10s` or `8GB`.
+/// Returns the unquoted string at `offset`, if any: a path, or a word that starts with a digit, such as `10s` or `8GB`.
 fn unquoted(text: &str, offset: usize) -> Option<&str> {
     if text[offset..].starts_with('/') {
         let length = text[offset..].find(|c: char| c.is_whitespace() || "\",;)]}".contains(c));
@@ -293,12 +292,12 @@ fn unquoted(text: &str, offset: usize) -> Option<&str> {
     let start = text[..offset].trim_end_matches(is_part).len();
     let length = text[start..].find(|c| !is_part(c)).unwrap_or(text.len() - start);
     let word = &text[start..start + length];
-    // The parser has read the number, and stopped at a letter.
+    // The parser read the number and stopped at a letter.
     let goes_on = text[offset..].starts_with(|c: char| c.is_ascii_alphabetic());
     (goes_on && start < offset && word.starts_with(|c: char| c.is_ascii_digit())).then_some(word)
 }
 
-/// `if` or `for` where a template has more of them than ends.
+/// Returns `if` or `for` if the template has an unclosed directive of that kind.
 fn open_directive(text: &str) -> Option<&'static str> {
     let count = |word: &str| {
         let parts = text.split("%{").skip(1);
@@ -315,15 +314,16 @@ fn on_one_line(text: &str, item: Option<&Item>) -> bool {
     item.is_some_and(|item| !text[item.range.clone()].contains('\n'))
 }
 
-/// The parser's message as a sentence: `invalid expression; expected …` becomes `Invalid expression: expected …`.
+/// Turns the parser's message into a sentence: `invalid expression; expected …` becomes `Invalid expression: expected
+/// …`.
 fn sentence(message: &str) -> String {
     let message =
-        message.replacen("; ", ": ", 1).replace("'\\n'", "a line end").replace(" or eof", " or the end of the file");
+        message.replacen("; ", ": ", 1).replace("'\\n'", "a newline").replace(" or eof", " or the end of the file");
     let mut chars = message.chars();
     chars.next().map(|first| first.to_uppercase().chain(chars).collect()).unwrap_or_default()
 }
 
-/// The end of what starts at an offset: a word, or one character.
+/// Returns the end of the word or single character that starts at `offset`.
 fn end_of_word(text: &str, offset: usize) -> usize {
     let rest = &text[offset..];
     let word = rest.find(|c: char| !(c.is_alphanumeric() || "_-".contains(c))).unwrap_or(rest.len());

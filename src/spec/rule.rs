@@ -1,121 +1,127 @@
-//! The rules that a spec, and what is given to its variables, are held to. Whoever reports something names one of them:
-//! `quorate explain NAME` says the same of each.
+//! The rules for specs and variable values. Every diagnostic names one of them, and `quorate explain NAME` describes
+//! it.
 
 use crate::units::{RuleKind, rules};
 
 rules! {
-    /// What an error or a warning is about.
+    /// The rule that an error or warning refers to.
     SpecRule of RuleKind::Spec;
     Files: "spec-files",
-        "The folder of a spec and its files can be read: one to 256 files that end in .hcl, and the files with values of \
-         variables, each a regular file of at most 4 MB in UTF-8. \
-         -var-file also takes a pipe.",
-        "All of them together are the spec: with one left out, it would say something else.",
-        "Name the folder with -chdir; see that its files are there, can be read by this user, and are saved as UTF-8.";
+        "The spec directory must be readable and contain 1 to 256 .hcl files. Each spec file and variable file must \
+         be a readable regular file of at most 4 MB in UTF-8. -var-file also accepts a pipe.",
+        "The files form one spec, so skipping a file would change its meaning.",
+        "Select the directory with -chdir. Check that its files exist, are readable by the current user, and are \
+         saved as UTF-8.";
     Syntax: "spec-syntax",
-        "A file of a spec is HCL: attributes (name = value) and blocks (name \"label\" { … }), a line each, with every \
-         bracket, quote and comment closed.",
-        "What cannot be read is not guessed at.",
-        "Correct what stands at the place that is shown; `quorate fmt` lays out a file that can be read.";
+        "A spec file must be valid HCL: arguments (name = value) and blocks (name \"label\" { … }), one per line, \
+         with every bracket, quote and comment closed.",
+        "Quorate does not guess the meaning of a file that it cannot parse.",
+        "Correct the syntax at the location shown. Once the file parses, `quorate fmt` can format it.";
     Characters: "spec-characters",
-        "No file and no value holds characters that cannot be seen, that change the direction of text, or that control a \
-         terminal.",
-        "With them, what a person reads and approves is not what is done.",
-        "Delete the character that is named; where a value needs a line break, write \\n.";
+        "Files and values must not contain invisible characters, bidirectional text controls or terminal control \
+         characters.",
+        "With these characters, the text that a reviewer approves can differ from what is applied.",
+        "Delete the character named in the message. For a line break in a value, write \\n.";
     Limits: "spec-limits",
-        "A spec stays within its limits: how deep it is nested, how long an expression or a value is, how much its \
-         evaluation takes, how many members one block makes.",
-        "No real spec comes near them; without them, a mistake of one line could take all memory.",
-        "Make the part that is named smaller; look for a list or text that is multiplied with itself.";
+        "A spec must stay within the limits on nesting depth, expression length, value size, evaluation cost, and \
+         members per block.",
+        "Real specs are far below these limits. Without them, a one-line mistake could exhaust memory.",
+        "Reduce the part named in the message. Look for a list or string that grows exponentially.";
     UnknownSetting: "spec-unknown-setting",
-        "Every block and attribute is one that is known where it stands, and every block of a kind that there is.",
-        "A setting with a slip of the pen would be ignored, and a default would count in its place.",
-        "Correct the name, or move it to the block that it belongs in; docs/reference/spec.md lists all of them.";
+        "Every block, block kind and argument must be supported where it appears.",
+        "Otherwise a misspelled setting would be ignored and its default used instead.",
+        "Correct the name, or move it to the right block. docs/reference/spec.md lists all blocks and arguments.";
     Label: "spec-label",
-        "A block has the labels that its kind needs: a name (cluster \"prod\"), a kind (runtime \"systemd\"), or none (locals).",
-        "Names and kinds are never made up.",
-        "Write the block as the message shows it.";
+        "A block must have the labels that its type requires: a name (cluster \"prod\"), a kind (runtime \
+         \"systemd\"), or none (locals).",
+        "Names and kinds have no defaults.",
+        "Write the block as shown in the message.";
     UnknownName: "spec-unknown-name",
-        "Every name in an expression stands for something: var.NAME, local.NAME, each.key, path.module, a function, a key of \
-         a map, an element of a list.",
-        "What is not there has no value, and none is made up.",
-        "Correct the name, declare it, or put it in quotes where it is meant as text.";
+        "Every reference in an expression must resolve: var.NAME, local.NAME, each.key, path.module, a function, a \
+         map key or a list index.",
+        "An undeclared name has no value, and quorate does not assume one.",
+        "Correct the name or declare it. If it is meant as a string, quote it.";
     Missing: "spec-missing",
-        "What a spec, a block or a pair of attributes cannot do without is there, and is not null or empty.",
-        "There is no default for it that would be right.",
-        "Add what is named, as the message shows it.";
+        "Every required block and argument must be present, and must not be null or empty. Some arguments are \
+         required in pairs.",
+        "There is no safe default for it.",
+        "Add the missing block or argument as shown in the message.";
     Duplicate: "spec-duplicate",
-        "What there is one of is declared once: an attribute or block of a kind in its block, a key in its map, the name of \
-         a cluster, member, variable or local.",
-        "Of two that differ, one would be ignored without a word.",
-        "Keep one of the two, or give the second another name.";
+        "An argument or single block may appear only once in its block, and a key only once in its map. Cluster, \
+         member, variable and local names must be unique.",
+        "Otherwise one of two conflicting definitions would be silently ignored.",
+        "Remove or rename one of the two.";
     Type: "spec-type",
-        "A value is of the type that is needed where it stands: a string, a number, true or false, a list, a map.",
-        "Only what cannot be misread is converted: numbers and truth values to text, and back.",
-        "Write a value of the type that is named; tostring(), tonumber(), tolist(), toset() and tomap() convert.";
+        "A value must have the required type: string, number, bool, list or map.",
+        "Only unambiguous conversions are automatic: numbers and bools to strings, and back.",
+        "Use a value of the required type, or convert it with tostring(), tonumber(), tolist(), toset() or tomap().";
     Value: "spec-value",
-        "A value is one that its attribute can have: a release, a URL, a path, a digest, an address, a span of time, one of \
-         a few words, an option that etcd has and that quorate does not set itself.",
-        "What would fail in the middle of a run is found before it.",
-        "Write what the message asks for; docs/reference/spec.md says what each attribute takes.";
+        "A value must be valid for its argument: a version, URL, path, digest, address, duration or keyword, or an \
+         etcd option that exists and that quorate does not set itself.",
+        "An invalid value would otherwise fail in the middle of a run.",
+        "Correct the value as described in the message. docs/reference/spec.md lists what each argument accepts.";
     Name: "spec-name",
-        "The name of a cluster, member, unit or account holds only characters that such a name may have.",
-        "Names become parts of paths, units and arguments on hosts.",
-        "Use letters, digits, \"-\" and \"_\", starting with a letter; a unit may have \".\", \"@\" and \":\" as well.";
+        "Cluster, member, unit and account names must contain only allowed characters.",
+        "These names are used in paths, unit names and arguments on the hosts.",
+        "Use letters, digits, \"-\" and \"_\", starting with a letter. A unit name may also contain \".\", \"@\" and \
+         \":\".";
     Hosts: "spec-hosts",
-        "No two members share an address, also of two clusters, or a host where systemd runs them; and none has one port for clients and for peers.",
-        "One would take the other's place, or not start.",
-        "Give each member a host, or an address and ports, of its own.";
+        "No two members may share an address, even across clusters, or a host if systemd runs them. A member's \
+         client and peer ports must differ.",
+        "Otherwise one member would overwrite the other or fail to start.",
+        "Give each member its own host, or its own address and ports.";
     Secret: "spec-secret",
-        "A sensitive value stands only where it is neither shown nor stored: certificates, key, password of a `client` block.",
-        "Everything else of a spec is written into plans and journals, and may be shown in messages.",
-        "Take the sensitive value out there, or declare the variable without sensitive = true if it is no secret.";
+        "Sensitive values are allowed only where they are never shown or stored: the certificates, key and password \
+         of a `client` block.",
+        "The rest of a spec is written to plans and journals, and may appear in messages.",
+        "Remove the sensitive value from the argument. If it is not a secret, remove sensitive = true from the \
+         variable.";
     Expression: "spec-expression",
-        "An expression can be evaluated: functions get arguments that they can work with, numbers stay in range, nothing is \
-         divided by zero, no locals need each other in a circle.",
-        "An expression without a value leaves the attribute without one.",
-        "Correct it; try(EXPRESSION, DEFAULT) gives a value where one may fail.";
+        "Every expression must evaluate: function arguments are valid, numbers stay in range, nothing is divided by \
+         zero, and locals have no cycles.",
+        "If an expression fails, its argument has no value.",
+        "Correct the expression, or use try(EXPRESSION, DEFAULT) if it is expected to fail sometimes.";
     Release: "spec-release",
-        "What a `release` block fetches is vouched for, and is the release that was asked for.",
-        "Over plain http anybody on the way can change what arrives, and a URL that never changes serves one release only.",
-        "Use https or pin sha256, and write ${version} and ${arch} into the URL.";
+        "A `release` block must fetch the requested release from a verifiable source.",
+        "A download over plain http can be modified in transit, and a fixed URL serves only one release.",
+        "Use https or pin sha256, and include ${version} and ${arch} in the URL.";
     NoEffect: "spec-no-effect",
-        "What is declared has an effect beside the rest of the spec.",
-        "Whoever wrote it counts on something that would not happen.",
-        "Take it out, or change what keeps it from having an effect.";
+        "Every setting should have an effect, given the rest of the spec.",
+        "A setting without effect suggests that its author expects behavior that will not happen.",
+        "Remove the setting, or change the setting that disables it.";
     RequiredVersion: "spec-required-version",
-        "This quorate is one that `required_version` of the quorate block allows.",
-        "Another one may read the spec differently, or not know all of it.",
-        "Use a quorate that it allows, or change required_version.";
+        "The running version of quorate must satisfy `required_version` in the quorate block.",
+        "Another version may interpret the spec differently or not support all of it.",
+        "Use a matching version of quorate, or change required_version.";
     VariableType: "variable-type",
-        "The type of a variable is written as a type: string, number, bool, any, list(T), set(T), map(T), object({ NAME = T }), \
-         tuple([T]), with optional(T) for attributes of objects.",
-        "Values are held against it, and converted to it.",
-        "Write the type without quotes, with what it consists of in parentheses.";
+        "A variable's type must be a type constraint: string, number, bool, any, list(T), set(T), map(T), object({ \
+         NAME = T }) or tuple([T]). Object attributes may use optional(T).",
+        "Values are checked against this type and converted to it.",
+        "Write the type without quotes, and put element types in parentheses.";
     VariableNotSet: "variable-not-set",
-        "Every variable has a value: a default, or one that was given.",
-        "What it stands for cannot be guessed.",
-        "Set it with -var NAME=VALUE, QUORATE_VAR_NAME in the environment, or a file that ends in .auto.hclvars or is named with \
-         -var-file; or give it a default.";
+        "Every variable must be set or have a default.",
+        "Quorate cannot guess the value.",
+        "Set it with -var NAME=VALUE, the environment variable QUORATE_VAR_NAME, a .auto.hclvars file or -var-file, \
+         or give it a default.";
     VariableValue: "variable-value",
-        "What is given to a variable is of its type, and constant: no names or functions.",
-        "A value comes from outside of the spec, where nothing else is known; what could fail could also show a part of a \
-         secret.",
-        "Write a value as in a spec, such as [\"a\", \"b\"] or { key = \"value\" }; use locals for what is computed.";
+        "A variable's value must match its type and be constant, without references or function calls.",
+        "The value comes from outside the spec, where no names are defined. A failing expression could also reveal \
+         part of a secret.",
+        "Write a literal HCL value, such as [\"a\", \"b\"] or { key = \"value\" }. Use locals for computed values.";
     VariableUndeclared: "variable-undeclared",
-        "A value is given only to a variable that the spec declares.",
-        "A value under a name with a slip of the pen would have no effect, and a default would count in its place.",
-        "Correct the name, or declare it: variable \"NAME\" { }.";
+        "Only variables that the spec declares can be set.",
+        "Otherwise a value with a misspelled name would be ignored and the default used instead.",
+        "Correct the name, or declare the variable: variable \"NAME\" { }.";
     VariableCondition: "variable-condition",
-        "The value of a variable fulfils the conditions of its `validation` blocks.",
-        "Whoever wrote the spec said which values it is for; the message is theirs.",
-        "Give another value, or change the condition.";
+        "A variable's value must satisfy the conditions of its `validation` blocks.",
+        "The spec's author restricted the allowed values and wrote the error message.",
+        "Use a different value, or change the condition.";
     VariableFile: "variable-file",
-        "A file with values of variables holds lines such as name = value; one that ends in .json holds one JSON object.",
-        "It gives values, and declares nothing.",
-        "Correct the file; blocks belong into a file that ends in .hcl.";
+        "A variable file must contain only name = value lines, or a single JSON object if its name ends in .json.",
+        "A variable file only sets values and cannot declare anything.",
+        "Correct the file, and move any blocks to a .hcl file.";
     Internal: "spec-internal",
-        "A spec is read, or refused for a reason that is in the spec.",
-        "Here neither happened: it is a mistake in quorate, or this machine has no room for another thread.",
-        "Run it again; if it stays so, please report it, with the spec.";
+        "A spec either loads or is rejected with an error about its contents.",
+        "Neither happened, so this is a bug in quorate, or this machine could not start another thread.",
+        "Run the command again. If the error persists, please report it and include the spec.";
 }

@@ -1,6 +1,6 @@
-//! The text of a spec as tokens, without recursion: brackets that do not match, strings that do not end, nesting
-//! without end and deceiving characters are found here, before the parser sees the text. Errors stay bounded, and
-//! the parser never gets a text that could exhaust its stack.
+//! A non-recursive tokenizer. It finds mismatched brackets, unterminated strings, excessive nesting and deceptive
+//! characters before the parser runs. This limits the number of errors and protects the parser from input that could
+//! overflow its stack.
 
 use std::ops::Range;
 
@@ -9,18 +9,18 @@ use hcl_edit::Ident;
 use super::rule::SpecRule;
 use super::text;
 
-/// How deep brackets, blocks and templates may be nested. The parser's own limit is 64.
+/// The maximum nesting depth of brackets, blocks and templates. The parser's own limit is 64.
 pub const MAX_NESTING: usize = 48;
-/// After this many errors in one file the rest is noise.
+/// Scanning stops after this many errors in one file, because further errors are noise.
 const MAX_ERRORS: usize = 20;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
     Ident,
     Number,
-    /// A string in quotes, with everything inside `${…}`.
+    /// A quoted string, including its `${…}` interpolations.
     Quoted,
-    /// From `<<` to the end of the closing word.
+    /// From `<<` to the end of the closing marker.
     Heredoc,
     /// From `#` or `//` to the end of the line, or `/* … */`.
     Comment,
@@ -37,13 +37,13 @@ pub struct Token {
 }
 
 impl Token {
-    /// What it says in a text of the same length as the one it was found in.
+    /// Returns the token's text. `text` must have the same length as the scanned text.
     pub fn word<'t>(&self, text: &'t str) -> &'t str {
         text.get(self.range.clone()).unwrap_or_default()
     }
 }
 
-/// Something wrong with the text itself.
+/// A lexical error.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Fault {
     pub range: Range<usize>,
@@ -82,12 +82,12 @@ struct Scanner<'a> {
     text: &'a str,
     at: usize,
     modes: Vec<Mode>,
-    /// Where the outermost string or heredoc that we are in began.
+    /// The start offset and kind of the outermost open string or heredoc.
     template: Option<(usize, Kind)>,
     out: Scan,
 }
 
-/// Splits a text into tokens. Whatever the text is, this ends, and uses memory in proportion to it.
+/// Splits `text` into tokens. It terminates on any input and uses memory proportional to the input's size.
 pub fn scan(text: &str) -> Scan {
     let mut scanner = Scanner { text, at: 0, modes: Vec::new(), template: None, out: Scan::default() };
     while scanner.at < text.len() && scanner.out.faults.len() < MAX_ERRORS {
@@ -111,7 +111,7 @@ impl Scanner<'_> {
     }
 
     fn fault_of_closing(&mut self, detail: String) {
-        self.fault(SpecRule::Syntax, self.at..self.at + 1, "Brackets do not match", detail);
+        self.fault(SpecRule::Syntax, self.at..self.at + 1, "Mismatched brackets", detail);
     }
 
     fn token(&mut self, kind: Kind, length: usize) {
@@ -124,9 +124,9 @@ impl Scanner<'_> {
 
     fn enter(&mut self, mode: Mode) {
         if self.modes.len() == MAX_NESTING {
-            let detail = format!("Brackets, blocks and templates may be nested {MAX_NESTING} deep, no deeper.");
-            self.fault(SpecRule::Limits, self.at..self.at + 1, "Nested too deep", detail);
-            // What follows cannot be told apart any more.
+            let detail = format!("Brackets, blocks and templates can be nested at most {MAX_NESTING} levels deep.");
+            self.fault(SpecRule::Limits, self.at..self.at + 1, "Nesting too deep", detail);
+            // The rest of the input cannot be tokenized reliably.
             self.at = self.text.len();
             self.modes.clear();
             self.template = None;
@@ -143,7 +143,7 @@ impl Scanner<'_> {
     }
 
     fn code(&mut self) {
-        // The loop in scan() only comes here while text is left.
+        // scan() calls this only while input remains.
         let Some(c) = self.rest().chars().next() else { return };
         match c {
             ' ' | '\t' => self.at += 1,
@@ -175,7 +175,7 @@ impl Scanner<'_> {
         if let Some(operator) = LONG.iter().find(|operator| self.rest().starts_with(**operator)) {
             return self.token(Kind::Operator, operator.len());
         }
-        // "~" strips the space beside a template's braces.
+        // "~" strips the whitespace next to a template's braces.
         if "=<>+-*/%!?:,.&|".contains(c) || (c == '~' && self.template.is_some()) {
             return self.token(Kind::Operator, 1);
         }
@@ -201,15 +201,15 @@ impl Scanner<'_> {
                 self.fault(
                     SpecRule::Syntax,
                     self.at..self.at + 2,
-                    "Comment without end",
-                    "There is no */ for this /*.",
+                    "Unterminated comment",
+                    "There is no closing */ for this /*.",
                 );
                 self.at = self.text.len();
             }
         }
     }
 
-    /// In comments, too, text must not run backwards.
+    /// Rejects control and bidirectional characters in comments too.
     fn check_comment(&mut self, length: usize) {
         let start = self.at;
         let found = self.text[start..start + length]
@@ -227,7 +227,7 @@ impl Scanner<'_> {
         self.at = (self.at + length).min(self.text.len());
     }
 
-    /// The word of a heredoc that starts here, and how long its first line is.
+    /// Returns the marker of the heredoc that starts here, and the length of its opening line.
     fn heredoc_start(&self) -> Option<(Range<usize>, usize)> {
         let rest = self.rest().strip_prefix("<<")?;
         let rest = rest.strip_prefix('-').unwrap_or(rest);
@@ -261,19 +261,19 @@ impl Scanner<'_> {
         }
     }
 
-    /// A line end in a string. When the string is inside another one, it is the outer one that is reported: its quote
-    /// was taken for the start of the inner one.
+    /// Reports a newline inside a string. For nested strings it reports the outer one, because its closing quote was
+    /// mistaken for the start of the inner one.
     fn unclosed_string(&mut self) {
         let outermost = self.modes.iter().position(|mode| matches!(mode, Mode::Quoted { .. }));
         if let Some(Mode::Quoted { at }) = outermost.and_then(|index| self.modes.drain(index..).next()) {
-            let detail = "A string ends on the line it starts on: a \" is missing, or the } of a ${. For text of several lines write \
-                          <<-EOT … EOT, or \\n for a line end.";
-            self.fault(SpecRule::Syntax, at..self.at, "String without end", detail);
+            let detail = "A quoted string must end on the same line. A closing \" or the } of a ${ is missing. For a \
+                 multi-line string, use <<-EOT … EOT or \\n.";
+            self.fault(SpecRule::Syntax, at..self.at, "Unterminated string", detail);
         }
         self.leave_template();
     }
 
-    /// One step through the text of a string or heredoc.
+    /// Advances one step through a string or heredoc.
     fn template_text(&mut self, c: char) {
         if self.rest().starts_with("$${") || self.rest().starts_with("%%{") {
             self.at += 3;
@@ -317,14 +317,14 @@ impl Scanner<'_> {
                 self.token(Kind::Close(byte), 1);
             }
             Some(Mode::Bracket { at, .. }) if byte != b'}' && self.is_of_block(*at) && !self.is_open(byte) => {
-                self.fault_of_closing(format!("Nothing is open that this {:?} could close.", byte as char));
+                self.fault_of_closing(format!("This {:?} has no matching opening bracket.", byte as char));
                 self.token(Kind::Close(byte), 1);
             }
             Some(Mode::Bracket { byte: open, at }) => {
                 let (open, at) = (*open, *at);
                 let line = self.text[..at].matches('\n').count() + 1;
                 let detail = format!(
-                    "The {:?} of line {line} is still open: expected {:?} before this {:?}.",
+                    "The {:?} on line {line} is still open: expected {:?} before this {:?}.",
                     open as char,
                     closing(open) as char,
                     byte as char
@@ -334,14 +334,14 @@ impl Scanner<'_> {
                 self.token(Kind::Close(byte), 1);
             }
             _ => {
-                let detail = format!("Nothing is open that this {:?} could close.", byte as char);
+                let detail = format!("This {:?} has no matching opening bracket.", byte as char);
                 self.fault_of_closing(detail);
                 self.token(Kind::Close(byte), 1);
             }
         }
     }
 
-    /// Whether a brace begins the body of a block, and no value.
+    /// Returns whether the brace at `at` opens a block body rather than a value.
     fn is_of_block(&self, at: usize) -> bool {
         !self.text[..at].trim_end().ends_with(['=', ',', ':', '[', '(', '{', '?'])
     }
@@ -350,8 +350,8 @@ impl Scanner<'_> {
         self.modes.iter().any(|mode| matches!(mode, Mode::Bracket { byte: open, .. } if closing(*open) == byte))
     }
 
-    /// After a bracket that does not match: it closes the next one outside that it fits, so that one mistake is
-    /// reported once. Where it fits none, it closes nothing.
+    /// Recovers from a mismatched bracket by closing the nearest enclosing bracket that matches, if any, so that one
+    /// mistake is reported once.
     fn close_outer(&mut self, byte: u8) {
         let brackets = self.modes.iter().rev().take_while(|mode| matches!(mode, Mode::Bracket { .. }));
         let fits = |mode: &Mode| matches!(mode, Mode::Bracket { byte: open, .. } if closing(*open) == byte);
@@ -360,7 +360,7 @@ impl Scanner<'_> {
         }
     }
 
-    /// What is still open when the text ends.
+    /// Reports everything that is still open at the end of the input.
     fn finish(&mut self) {
         if self.out.faults.len() >= MAX_ERRORS {
             return;
@@ -369,25 +369,26 @@ impl Scanner<'_> {
             match mode {
                 Mode::Bracket { byte, at } => {
                     let detail = self.unclosed_bracket(byte, at);
-                    let what = if byte == b'{' { "Block without end" } else { "Bracket without end" };
+                    let what = if byte == b'{' { "Unclosed block" } else { "Unclosed bracket" };
                     self.fault(SpecRule::Syntax, at..at + 1, what, detail);
                 }
                 Mode::Interpolation { at } => {
-                    let detail = "There is no } for this ${. A literal ${ is written $${.";
-                    self.fault(SpecRule::Syntax, at..at + 2, "Template without end", detail);
+                    let detail = "There is no closing } for this ${. To write a literal ${, use $${.";
+                    self.fault(SpecRule::Syntax, at..at + 2, "Unclosed template interpolation", detail);
                 }
                 Mode::Quoted { at } => {
                     self.fault(
                         SpecRule::Syntax,
                         at..at + 1,
-                        "String without end",
-                        "The file ends before this string does.",
+                        "Unterminated string",
+                        "There is no closing quote before the end of the file.",
                     );
                 }
                 Mode::Heredoc { at, word } => {
                     let word = &self.text[word];
-                    let detail = format!("There is no line with only {} on it.", text::quoted(word));
-                    self.fault(SpecRule::Syntax, at..at + 2, "Heredoc without end", detail);
+                    let detail =
+                        format!("There is no line that contains only the closing marker {}.", text::quoted(word));
+                    self.fault(SpecRule::Syntax, at..at + 2, "Unterminated heredoc", detail);
                 }
             }
         }
@@ -396,7 +397,7 @@ impl Scanner<'_> {
     fn unclosed_bracket(&self, byte: u8, at: usize) -> String {
         let missing = closing(byte) as char;
         let after = &self.text[at..];
-        // Blocks inside others are indented by nearly everybody: one at the left edge is the next, not an inner one.
+        // Nested blocks are almost always indented, so an unindented block is the next top-level one.
         let next = ["\ncluster ", "\nvariable ", "\nlocals ", "\nlocals{", "\nquorate ", "\nquorate{"]
             .iter()
             .filter_map(|start| after.find(start))
@@ -404,9 +405,12 @@ impl Scanner<'_> {
         match next {
             Some(offset) => {
                 let line = self.text[..at + offset + 1].matches('\n').count() + 1;
-                format!("There is no {missing:?} for it. Line {line} starts a new block: it is missing before that.")
+                format!(
+                    "There is no closing {missing:?}. It is probably missing before the block that starts on line \
+                     {line}."
+                )
             }
-            None => format!("The file ends, and there was no {missing:?} for it."),
+            None => format!("There is no closing {missing:?} before the end of the file."),
         }
     }
 }
@@ -448,29 +452,31 @@ fn number_length(text: &str) -> usize {
 fn describe_stray(c: char) -> (SpecRule, &'static str, String) {
     let number = c.escape_unicode();
     match c {
-        '\'' => (SpecRule::Syntax, "Single quote", "Strings stand in double quotes: \"…\".".to_owned()),
-        '`' => (SpecRule::Syntax, "Backquote", "Strings stand in double quotes: \"…\".".to_owned()),
+        '\'' => (SpecRule::Syntax, "Single quote", "Strings must use double quotes: \"…\".".to_owned()),
+        '`' => (SpecRule::Syntax, "Backquote", "Strings must use double quotes: \"…\".".to_owned()),
         '\u{201c}' | '\u{201d}' | '\u{201e}' => {
-            (SpecRule::Syntax, "Typographic quote", format!("Strings stand in plain double quotes (\"), not in {c}."))
+            (SpecRule::Syntax, "Typographic quote", format!("Strings must use straight double quotes (\"), not {c}."))
         }
-        ';' => (SpecRule::Syntax, "Semicolon", "Attributes are separated by line ends, not by semicolons.".to_owned()),
+        ';' => (SpecRule::Syntax, "Semicolon", "Separate arguments with newlines, not semicolons.".to_owned()),
         c if text::is_bidi(c) => {
-            let detail = format!("{number} changes the direction of what follows: what you see is not what is read.");
-            (SpecRule::Characters, "Character that reorders text", detail)
+            let detail = format!(
+                "{number} changes the text direction, so the text is displayed differently from how it is parsed."
+            );
+            (SpecRule::Characters, "Bidirectional control character", detail)
         }
         c if text::is_control(c) => {
-            (SpecRule::Characters, "Control character", format!("{number} has no place in a spec."))
+            (SpecRule::Characters, "Control character", format!("{number} is not allowed in a spec."))
         }
         c if c.is_whitespace() => (
             SpecRule::Characters,
             "Invisible character",
-            format!("{number} looks like a space and is none. Write a plain space in its place."),
+            format!("{number} looks like a space but is a different character. Replace it with a regular space."),
         ),
         c if text::is_invisible(c) => (
             SpecRule::Characters,
             "Invisible character",
-            format!("{number} cannot be seen and is no space. Delete it."),
+            format!("{number} is invisible and is not a space. Delete it."),
         ),
-        c => (SpecRule::Syntax, "Unexpected character", format!("{c:?} has no meaning here.")),
+        c => (SpecRule::Syntax, "Unexpected character", format!("The character {c:?} is not valid here.")),
     }
 }

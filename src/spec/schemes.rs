@@ -1,17 +1,18 @@
-//! URLs and certificates: etcd goes by the scheme of a URL, and leaves aside without a word what does not fit it.
+//! Checks URL schemes against TLS settings. etcd follows the scheme and silently ignores settings that contradict it.
 
 use std::collections::BTreeMap;
 
-/// What a member that is made with a URL and these settings would do.
+/// A conflict between the URL of a new member and its TLS settings.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Misfit {
-    /// Send all in clear, whatever certificates it has.
+    /// The member would send everything unencrypted, despite its TLS settings.
     InClear { why: String, fix: String },
-    /// Not start.
+    /// The member would not start.
     WithoutCertificate { why: String, fix: String },
 }
 
-/// `of_peers`: the URL is the one for peers, which have certificates of their own.
+/// Returns the conflict between `url` and `settings`, if any. Set `is_peer` for the peer URL, which has separate TLS
+/// settings.
 #[must_use]
 pub fn misfit(url: &str, of_peers: bool, settings: &BTreeMap<String, String>) -> Option<Misfit> {
     let is_on = |name: &String| settings.get(name).is_some_and(|value| !value.is_empty() && value != "false");
@@ -19,13 +20,14 @@ pub fn misfit(url: &str, of_peers: bool, settings: &BTreeMap<String, String>) ->
     let [cert, auto, asks] = ["cert-file", "auto-tls", "client-cert-auth"].map(option);
     if url.starts_with("http://") {
         let set = [&cert, &auto, &asks].into_iter().find(|option| is_on(option))?;
-        let why = format!("`settings` declares {set}, which has no effect behind http://: all would be sent in clear");
-        return Some(Misfit::InClear { why, fix: "write https://, or take it out".to_owned() });
+        let why =
+            format!("`settings` sets {set}, which has no effect with http://, so all traffic would be unencrypted");
+        return Some(Misfit::InClear { why, fix: "use https://, or remove the setting".to_owned() });
     }
     if !url.starts_with("https://") || is_on(&cert) || is_on(&auto) {
         return None;
     }
-    let why = "a member does not listen on https:// without a certificate".to_owned();
-    let fix = format!("declare {cert} and {} in `settings`, or {auto} = true; or write http://", option("key-file"));
+    let why = "a member cannot listen on https:// without a certificate".to_owned();
+    let fix = format!("set {cert} and {} in `settings`, set {auto} = true, or use http://", option("key-file"));
     Some(Misfit::WithoutCertificate { why, fix })
 }

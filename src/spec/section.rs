@@ -1,5 +1,5 @@
-//! One block or file body, read attribute by attribute: what it may hold is declared once, unknown names are reported
-//! with the nearest known one, and every reader reports at the expression it read.
+//! Decodes a block or file body, one attribute at a time. Each section declares its schema once. Unknown names are
+//! reported with the closest known name, and errors point at the expression that caused them.
 
 use std::collections::BTreeMap;
 use std::str::FromStr;
@@ -17,40 +17,40 @@ use super::source::{FileId, Site};
 use super::text;
 use super::value::Value;
 
-/// A value and where it stands.
+/// A value with its source location.
 #[derive(Debug, Clone)]
 pub struct Placed<T> {
     pub value: T,
     pub site: Site,
 }
 
-/// A block under reading.
+/// A block that is being decoded.
 #[derive(Clone, Copy)]
 pub struct Section<'a> {
     pub file: FileId,
     body: &'a Body,
-    /// What it may hold: what has nearly such a name is reported, and read as that.
+    /// The names it accepts. A misspelled name is reported and then treated as the intended one.
     known: &'static Known,
-    /// What it is called in messages: `member block`.
+    /// Its name in messages, such as `member block`.
     what: &'a str,
-    /// The block's own name, where something missing is reported.
+    /// The block's header, where missing items are reported.
     pub site: Site,
 }
 
-/// What a section may hold.
+/// The attributes and blocks that a section accepts.
 pub struct Known {
     pub attributes: &'static [&'static str],
     pub blocks: &'static [&'static str],
 }
 
-/// Whether a text is needed that must not be shown.
+/// Whether a string may be sensitive.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Secrecy {
     Refused,
     Allowed,
 }
 
-/// Before it is known what a block may hold.
+/// The schema of a section until its real one is set.
 const NOTHING: &Known = &Known { attributes: &[], blocks: &[] };
 
 impl<'a> Section<'a> {
@@ -61,13 +61,13 @@ impl<'a> Section<'a> {
         Self { file, body: &block.body, known: NOTHING, what, site: Site { end, ..ident } }
     }
 
-    /// Tells what it may hold.
+    /// Sets the section's schema.
     #[must_use]
     pub fn knowing(self, known: &'static Known) -> Self {
         Self { known, ..self }
     }
 
-    /// Both.
+    /// Sets the section's schema and reports everything that does not match it.
     #[must_use]
     pub fn expecting(self, known: &'static Known, cx: &mut Cx) -> Self {
         let own = self.knowing(known);
@@ -75,7 +75,7 @@ impl<'a> Section<'a> {
         own
     }
 
-    /// Reports everything in it that is not known.
+    /// Reports all unsupported attributes and blocks.
     pub fn expect(&self, cx: &mut Cx) {
         let known = self.known;
         for structure in self.body {
@@ -84,7 +84,8 @@ impl<'a> Section<'a> {
                     let name = attribute.key.as_str();
                     if !known.attributes.contains(&name) {
                         let site = site_of(self.file, &attribute.key, self.site);
-                        // Its value may be wrong as well. Of one that is read as another that is found there.
+                        // Its value may have errors too. A misspelled attribute is evaluated later, under its intended
+                        // name.
                         if meant(name, known.attributes).is_none() {
                             let _ = cx.eval(self.file, &attribute.value);
                         }
@@ -92,8 +93,8 @@ impl<'a> Section<'a> {
                         cx.reports.error(
                             SpecRule::UnknownSetting,
                             site,
-                            "Unknown attribute",
-                            format!("{} is not known here. {hint}", text::quoted(name)),
+                            "Unsupported argument",
+                            format!("Blocks of type {} are not expected here. {hint}", text::quoted(name)),
                         );
                     }
                 }
@@ -102,15 +103,15 @@ impl<'a> Section<'a> {
                     if !known.blocks.contains(&name) {
                         let site = site_of(self.file, &block.ident, self.site);
                         let hint = if known.attributes.contains(&name) {
-                            format!("{name} is an attribute: write {name} = …")
+                            format!("{name} is an argument. Write {name} = …")
                         } else {
-                            nearest(name, "a block", known.blocks, self.what)
+                            nearest(name, "nested blocks", known.blocks, self.what)
                         };
                         cx.reports.error(
                             SpecRule::UnknownSetting,
                             site,
-                            "Unknown block",
-                            format!("{} is not known here. {hint}", text::quoted(name)),
+                            "Unsupported block type",
+                            format!("Blocks of type {} are not expected here. {hint}", text::quoted(name)),
                         );
                     }
                 }
@@ -118,14 +119,15 @@ impl<'a> Section<'a> {
         }
     }
 
-    /// The label that is the name of what the block declares. Of several, as in Terraform, the last one is taken for it.
+    /// Returns the block's name label. If there are several labels, the last is the name, as in Terraform.
     pub fn name_label(&self, block: &'a Block, what: &str, example: &str, cx: &mut Cx) -> Option<&'a str> {
         let (summary, detail) = match block.labels.len() {
             1 => return block.labels.first().map(hcl_edit::structure::BlockLabel::as_str),
-            0 => (format!("{what} without a name"), format!("Write {example}.")),
-            count => {
-                (format!("{what} with {count} labels"), format!("A {} has one, its name: write {example}.", self.what))
-            }
+            0 => (format!("{what} name is missing"), format!("Write {example}.")),
+            count => (
+                format!("{what} has {count} labels"),
+                format!("A {} takes only one label, its name. Write {example}.", self.what),
+            ),
         };
         cx.reports.error(SpecRule::Label, self.site, summary, detail);
         block.labels.last().map(hcl_edit::structure::BlockLabel::as_str)
@@ -137,13 +139,13 @@ impl<'a> Section<'a> {
         self.body.blocks().filter(is_meant).collect()
     }
 
-    /// The only block of a name; a second one is reported.
+    /// Returns the single block called `name`, and reports any duplicates.
     pub fn block(&self, name: &str, cx: &mut Cx) -> Option<&'a Block> {
         let blocks = self.blocks(name);
         for double in blocks.iter().skip(1) {
             let site = site_of(self.file, &double.ident, self.site);
-            let detail = format!("A {} has one {name} block. Put both together.", self.what);
-            cx.reports.error(SpecRule::Duplicate, site, "Block given twice", detail);
+            let detail = format!("A {} can have only one {name} block. Merge them.", self.what);
+            cx.reports.error(SpecRule::Duplicate, site, "Duplicate block", detail);
         }
         blocks.first().copied()
     }
@@ -163,7 +165,7 @@ impl<'a> Section<'a> {
         self.expression(name).map_or(self.site, |expression| site_of(self.file, expression, self.site))
     }
 
-    /// The value of an attribute; null counts as not given.
+    /// Evaluates an attribute. Null is treated as unset.
     pub fn value(&self, name: &str, cx: &mut Cx) -> Option<Placed<Value>> {
         let expression = self.expression(name)?;
         let site = site_of(self.file, expression, self.site);
@@ -171,16 +173,16 @@ impl<'a> Section<'a> {
         (value != Value::Null).then_some(Placed { value, site })
     }
 
-    /// Says that an attribute must be given, unless it is.
+    /// Reports an error if a required attribute is missing or null.
     pub fn require(&self, name: &str, example: &str, cx: &mut Cx) {
         let Some(expression) = self.expression(name) else {
-            let detail = format!("A {} needs {name}, such as: {example}", self.what);
-            cx.reports.missing(SpecRule::Missing, self.site, &[name], ("Missing attribute", detail));
+            let detail = format!("A {} requires the argument {name}. For example: {example}", self.what);
+            cx.reports.missing(SpecRule::Missing, self.site, &[name], ("Missing required argument", detail));
             return;
         };
         if cx.eval(self.file, expression) == Ok(Value::Null) {
-            let detail = format!("{name} is null. A {} needs it, such as: {example}", self.what);
-            cx.reports.error(SpecRule::Missing, self.site_of_attribute(name), "Missing value", detail);
+            let detail = format!("{name} is null, but a {} requires it. For example: {example}", self.what);
+            cx.reports.error(SpecRule::Missing, self.site_of_attribute(name), "Required argument is null", detail);
         }
     }
 
@@ -188,7 +190,7 @@ impl<'a> Section<'a> {
         self.text_with(name, Secrecy::Refused, cx)
     }
 
-    /// A text for people: of several lines, if they like.
+    /// Reads human-readable text, which may span several lines.
     pub fn prose(&self, name: &str, cx: &mut Cx) -> Option<Placed<String>> {
         let Placed { value, site } = self.plain_value(name, cx)?;
         let Some(text) = text_of(&value) else {
@@ -198,7 +200,7 @@ impl<'a> Section<'a> {
         check_prose(site, name, &text, cx).ok().map(|value| Placed { value, site })
     }
 
-    /// A text that may be secret: what reads it never shows or stores it.
+    /// Reads a string that may be sensitive. The caller must never show or store it.
     pub fn secret_text(&self, name: &str, cx: &mut Cx) -> Option<Placed<String>> {
         self.text_with(name, Secrecy::Allowed, cx)
     }
@@ -222,7 +224,7 @@ impl<'a> Section<'a> {
         Some(Placed { value: text, site })
     }
 
-    /// A text that is read into a type of its own; its error is the detail.
+    /// Reads a string and parses it as `T`. The parse error becomes the diagnostic's detail.
     pub fn parsed<T>(&self, name: &str, rule: SpecRule, summary: &str, cx: &mut Cx) -> Option<Placed<T>>
     where
         T: FromStr,
@@ -249,7 +251,7 @@ impl<'a> Section<'a> {
         }
     }
 
-    /// A whole number within bounds.
+    /// Reads a whole number within `range`.
     pub fn whole(&self, name: &str, range: std::ops::RangeInclusive<u64>, cx: &mut Cx) -> Option<Placed<u64>> {
         let Placed { value, site } = self.plain_value(name, cx)?;
         let number = value.to_number().and_then(|number| number.to_integer::<u64>());
@@ -263,14 +265,14 @@ impl<'a> Section<'a> {
         }
     }
 
-    /// One of a few words.
+    /// Reads one of a fixed set of keywords.
     pub fn choice<T: Copy>(&self, name: &str, choices: &[(&'static str, T)], cx: &mut Cx) -> Option<T> {
         let words: Vec<&str> = choices.iter().map(|(word, _)| *word).collect();
-        // `become = yes`.
+        // An unquoted keyword, such as `become = yes`.
         if let Some(Expression::Variable(_)) = self.expression(name) {
             let all = words.iter().map(|word| format!("\"{word}\"")).collect::<Vec<_>>().join(" or ");
-            let detail = format!("{name} is {all}, in quotes.");
-            cx.reports.error(SpecRule::Value, self.site_of_attribute(name), "Word without quotes", detail);
+            let detail = format!("{name} must be {all}, in quotes.");
+            cx.reports.error(SpecRule::Value, self.site_of_attribute(name), "Unquoted keyword", detail);
             return None;
         }
         let Placed { value, site } = self.text(name, cx)?;
@@ -280,7 +282,7 @@ impl<'a> Section<'a> {
         let hint = text::did_you_mean(&value, words.iter().copied()).map_or_else(
             || {
                 format!(
-                    "{name} is {}.",
+                    "{name} must be {}.",
                     words.iter().map(|word| format!("\"{word}\"")).collect::<Vec<_>>().join(" or ")
                 )
             },
@@ -289,13 +291,13 @@ impl<'a> Section<'a> {
         cx.reports.error(
             SpecRule::Value,
             site,
-            "Unknown value",
-            format!("{} is not one of the words for {name}. {hint}", text::quoted(&value)),
+            "Unsupported value",
+            format!("{} is not a valid value for {name}. {hint}", text::quoted(&value)),
         );
         None
     }
 
-    /// A value that is shown in plans: a secret is refused.
+    /// Reads a value that appears in plans, and rejects it if it is sensitive.
     pub fn plain_value(&self, name: &str, cx: &mut Cx) -> Option<Placed<Value>> {
         let placed = self.value(name, cx)?;
         if placed.value.holds_secret() {
@@ -306,8 +308,7 @@ impl<'a> Section<'a> {
         Some(placed)
     }
 
-    /// A map, with the place of each of its values where it is written out. What is wrong with one of them is told, and the others are
-    /// read.
+    /// Reads a map, with the location of each value if the map is a literal. Invalid entries are reported and skipped.
     pub fn map(&self, name: &str, cx: &mut Cx) -> Option<BTreeMap<String, Placed<Value>>> {
         let mut items: BTreeMap<String, Placed<Value>> = BTreeMap::new();
         if let Some(written) = self.written_out(name) {
@@ -318,14 +319,14 @@ impl<'a> Section<'a> {
         } else {
             let Placed { value, site } = self.value(name, cx)?;
             let Value::Map(given, _) = value else {
-                // A whole map may be secret.
+                // The entire map may be sensitive.
                 let Placed { value, site } = self.plain_value(name, cx)?;
-                wrong_type(site, name, "a map: { key = value }", &value, cx);
+                wrong_type(site, name, "a map such as { key = value }", &value, cx);
                 return None;
             };
             items.extend(given.into_iter().map(|(key, value)| (key, Placed { value, site })));
         }
-        // What is secret of it is refused where it stands.
+        // Reject each sensitive entry at its own location.
         items.retain(|key, Placed { value, site }| {
             if value.holds_secret() {
                 value.collect_texts(&mut cx.secrets);
@@ -337,7 +338,7 @@ impl<'a> Section<'a> {
         Some(items)
     }
 
-    /// The items of a map that stands here with plain keys: each with its key, its expression, and its place from key to value.
+    /// Returns the entries of a map literal with literal keys: the key, the expression, and the span from key to value.
     fn written_out(&self, name: &str) -> Option<Vec<(String, &'a Expression, Site)>> {
         let mut expression = self.expression(name)?;
         while let Expression::Parenthesis(inner) = expression {
@@ -352,71 +353,77 @@ impl<'a> Section<'a> {
     }
 }
 
-/// Strings, and numbers and bools as HCL converts them.
+/// Returns a string, converting numbers and bools as HCL does.
 fn text_of(value: &Value) -> Option<String> {
     value.to_text()
 }
 
 pub fn wrong_type(site: Site, name: &str, wanted: &str, value: &Value, cx: &mut Cx) -> Failed {
-    cx.reports.error(SpecRule::Type, site, "Wrong type", format!("{name} must be {wanted}; this is {}.", value.show()))
+    cx.reports.error(
+        SpecRule::Type,
+        site,
+        "Incorrect value type",
+        format!("{name} must be {wanted}, but got {}.", value.show()),
+    )
 }
 
 fn refuse_secret(site: Site, name: &str, cx: &mut Cx) -> Failed {
     let detail = format!(
-        "{name} is written into plans and journals, and secrets are kept out of those. Sensitive values may stand in a \
-         client block only, as certificates, key and password."
+        "{name} is written to plans and journals, which must not contain secrets. Sensitive values are allowed only \
+         for the certificates, key and password of a client block."
     );
-    cx.reports.error(SpecRule::Secret, site, "Sensitive value", detail)
+    cx.reports.error(SpecRule::Secret, site, "Sensitive value not allowed", detail)
 }
 
-/// A text for people may have several lines, as a heredoc always has; the end of the last one is none of it.
+/// Validates human-readable text, which may span several lines, and trims trailing whitespace such as a heredoc's final
+/// newline.
 pub fn check_prose(site: Site, name: &str, text: &str, cx: &mut Cx) -> Result<String, Failed> {
     let text = text.trim_end();
     check_characters(site, name, &text.replace(['\n', '\t'], " "), cx).map(|()| text.to_owned())
 }
 
-/// No text of a spec holds characters that a terminal acts on or that deceive the reader.
+/// Rejects terminal control characters and deceptive characters in a string.
 pub fn check_characters(site: Site, name: &str, text: &str, cx: &mut Cx) -> Result<(), Failed> {
     if text.starts_with("-----BEGIN ") {
-        let detail = format!("{name} is the path of a file, and not what is in it: write it without file(…).");
-        return Err(cx.reports.error(SpecRule::Value, site, "Content in place of a path", detail));
+        let detail = format!("{name} must be a file path, not the file's contents. Remove the call to file(…).");
+        return Err(cx.reports.error(SpecRule::Value, site, "File contents instead of a path", detail));
     }
     if let Some(variable) =
         text.strip_prefix('$').and_then(|rest| rest.split('/').next()).filter(|name| is_of_shell(name))
     {
         let detail = format!(
-            "{name} holds ${variable}, which only a shell fills in. Write what it stands for (in paths ~/ is the home), or declare a variable, \
-             and give it a value by QUORATE_VAR_…"
+            "{name} contains ${variable}, but shell variables are not expanded. Write the value itself (in paths, ~/ \
+             is the home directory), or declare a variable and set it with QUORATE_VAR_…"
         );
-        return Err(cx.reports.error(SpecRule::Value, site, "Variable of a shell", detail));
+        return Err(cx.reports.error(SpecRule::Value, site, "Unexpanded shell variable", detail));
     }
     let line = text.trim_end_matches(['\n', '\r']);
     if line.len() < text.len() && !line.contains(text::is_treacherous) {
-        let detail = format!("{name} ends with a line break, as a file does: write chomp(file(…)).");
-        return Err(cx.reports.error(SpecRule::Value, site, "Line break at the end", detail));
+        let detail = format!("{name} ends with a newline. If it comes from a file, use chomp(file(…)).");
+        return Err(cx.reports.error(SpecRule::Value, site, "Trailing newline", detail));
     }
     match text.chars().find(|c| text::is_treacherous(*c)) {
         None => Ok(()),
         Some(c) => {
             let kind = if text::is_bidi(c) {
-                "changes the direction of text"
+                "changes the text direction"
             } else if text::is_control(c) {
                 "is a control character"
             } else {
-                "cannot be seen"
+                "is invisible"
             };
-            let detail = format!("{name} holds {}, which {kind}. Take it out.", c.escape_unicode());
+            let detail = format!("{name} contains {}, which {kind}. Remove it.", c.escape_unicode());
             Err(cx.reports.error(SpecRule::Characters, site, "Unsafe character", detail))
         }
     }
 }
 
-/// `HOME`, `USER`.
+/// Returns whether `name` looks like a shell variable, such as `HOME` or `USER`.
 fn is_of_shell(name: &str) -> bool {
     name.len() > 1 && name.bytes().all(|byte| byte.is_ascii_uppercase() || byte == b'_')
 }
 
-/// A message as a sentence of its own.
+/// Capitalizes a message and ends it with a period.
 pub fn sentence(message: &str) -> String {
     let mut chars = message.chars();
     let start: String = chars.next().map(|first| first.to_uppercase().collect()).unwrap_or_default();

@@ -9,16 +9,16 @@ use super::scan::{self, Kind, Token};
 /// Shorter fragments reveal nothing of a value.
 const MIN_FRAGMENT: usize = 3;
 
-/// An attribute: its name, and where its value is.
+/// An attribute's name and the location of its value.
 struct Attribute<'t> {
     name: &'t str,
     start: usize,
     value: Range<usize>,
-    /// The offset of the `variable` block around it.
+    /// The offset of the enclosing `variable` block.
     variable: Option<usize>,
 }
 
-/// The attributes at a nesting depth: 0 in a variable file, 1 in the blocks of a spec.
+/// Returns the attributes at a nesting depth: 0 in a variable file, 1 in the blocks of a spec.
 fn attributes(text: &str, wanted_depth: usize) -> Vec<Attribute<'_>> {
     let tokens = scan::scan(text).tokens;
     let mut found: Vec<Attribute> = Vec::new();
@@ -55,7 +55,7 @@ fn is_label(token: &Token) -> bool {
     matches!(token.kind, Kind::Quoted | Kind::Ident)
 }
 
-/// The defaults of the sensitive variables in a spec.
+/// Returns the ranges of the defaults of sensitive variables in a spec.
 pub fn sensitive_defaults(text: &str) -> Vec<Range<usize>> {
     let all = attributes(text, 1);
     let of_variables = all.chunk_by(|a, b| a.variable == b.variable).filter(|block| block[0].variable.is_some());
@@ -72,7 +72,7 @@ pub fn sensitive_defaults(text: &str) -> Vec<Range<usize>> {
     defaults.collect()
 }
 
-/// Everything in a variable file but the names of the variables.
+/// Returns the text of a variable file without the variable names.
 pub fn values_of(text: &str) -> String {
     let (mut values, mut at) = (String::new(), 0);
     for attribute in attributes(text, 0) {
@@ -82,12 +82,12 @@ pub fn values_of(text: &str) -> String {
     values + &text[at..]
 }
 
-/// A message about a variable file, without anything from the values in that file.
+/// Redacts the values in a variable file from a message about that file.
 pub fn without_values(message: &str, text: &str) -> String {
     without_fragments(message, &values_of(text))
 }
 
-/// A message without the words of a sensitive text.
+/// Redacts the words of a sensitive text from a message.
 pub fn without_fragments(message: &str, sensitive: &str) -> String {
     let is_revealing = |fragment: &&str| fragment.chars().count() >= MIN_FRAGMENT;
     let words = sensitive.split(|c: char| c.is_whitespace() || "\"'`()[]{},".contains(c));

@@ -1,4 +1,4 @@
-//! The texts a spec is made of, and places in them.
+//! Source files and locations in them.
 
 use std::io::{ErrorKind, Read as _};
 use std::ops::Range;
@@ -12,16 +12,17 @@ use super::diagnostic::{Place, Reports};
 use super::rule::SpecRule;
 use super::text;
 
-/// The largest file that is read as spec or variable file.
+/// The maximum size of a spec file or variable file.
 pub const MAX_FILE_BYTES: u64 = 4 * 1024 * 1024;
-/// A pipe of variable values is read for so long: who decrypts them may have to ask somebody, or a service, for the key.
+/// The timeout for reading variables from a pipe. It is long because a decryption tool may have to ask the user or a
+/// service for the key.
 const LONGEST_PIPE: Duration = Duration::from_secs(120);
-/// How much of one line is shown under an error.
+/// The maximum number of characters per line in an error snippet.
 const MAX_SNIPPET_CHARS: usize = 160;
-/// How many lines of an expression are shown under an error.
+/// The maximum number of lines in an error snippet.
 const MAX_SNIPPET_LINES: usize = 3;
 
-/// One text among the sources.
+/// Identifies one source file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct FileId(usize);
 
@@ -37,7 +38,7 @@ pub struct Site {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Shown {
     Yes,
-    /// It holds, or may hold, values of sensitive variables: places are given, text is not.
+    /// The source may contain values of sensitive variables, so errors show locations but no text.
     No,
 }
 
@@ -48,7 +49,7 @@ struct Source {
     shown: Shown,
 }
 
-/// All texts that were read, so that places can be shown when everything is over.
+/// All sources that were read, kept for rendering diagnostics at the end.
 #[derive(Debug, Default)]
 pub struct Sources {
     files: Vec<Source>,
@@ -68,27 +69,29 @@ impl Sources {
         &self.files[file.0].text
     }
 
-    /// What stands at a site. Mended text has the bytes of the original, and other characters: a place in it may be inside of one here.
+    /// Returns the source text at a site. Offsets are rounded down to character boundaries, because they may come from
+    /// a repaired copy with different characters.
     pub fn written(&self, Site { file, start, end }: Site) -> &str {
         let text = self.text(file);
         let start = floor_boundary(text, start);
         &text[start..floor_boundary(text, end).max(start)]
     }
 
-    /// The whole lines that a site touches.
+    /// Returns the range of the full lines that a site touches.
     pub fn lines_around(&self, site: Site) -> Range<usize> {
         let text = self.text(site.file);
         let (start, end) = (floor_boundary(text, site.start), floor_boundary(text, site.end));
         text[..start].rfind('\n').map_or(0, |at| at + 1)..text[end..].find('\n').map_or(text.len(), |at| end + at)
     }
 
-    /// The line, from 1, that a byte is on.
+    /// Returns the 1-based line number of a byte offset.
     pub fn line_of(&self, file: FileId, offset: usize) -> usize {
         let text = self.text(file).as_bytes();
         text[..offset.min(text.len())].iter().filter(|byte| **byte == b'\n').count() + 1
     }
 
-    /// The line of a place, as it is said of one in `from`: with the file's name where that is another one.
+    /// Describes the line of `site` for a message about the file `from`. Includes the file name if `site` is in a
+    /// different file.
     pub fn line_seen_from(&self, from: FileId, site: Site) -> String {
         let line = self.line_of(site.file, site.start);
         if site.file == from {
@@ -102,7 +105,7 @@ impl Sources {
         Site { file, start: 0, end: 0 }
     }
 
-    /// Turns a range of bytes into what a person reads: lines and columns from 1, columns in characters.
+    /// Converts a byte range to 1-based lines and columns, with columns counted in characters.
     pub fn place(&self, site: Site) -> Place {
         let source = &self.files[site.file.0];
         let text = source.text.as_str();
@@ -124,7 +127,8 @@ fn position(text: &str, offset: usize) -> (usize, usize) {
     (before.bytes().filter(|byte| *byte == b'\n').count() + 1, before[line_start..].chars().count() + 1)
 }
 
-/// The lines of a range, cut to what fits a screen; the column the first line was cut at; the range in the snippet.
+/// Returns the lines of a range truncated to fit a screen, the number of characters cut from the first line, and the
+/// range within the snippet.
 fn snippet(text: &str, range: Range<usize>) -> (String, usize, Range<usize>) {
     let line_start = text[..range.start].rfind('\n').map_or(0, |at| at + 1);
     let before = text[line_start..range.start].chars().count();
@@ -163,7 +167,7 @@ fn snippet(text: &str, range: Range<usize>) -> (String, usize, Range<usize>) {
     (shown, skipped, start..end)
 }
 
-/// The nearest offset at or before one that is between two characters.
+/// Returns the nearest character boundary at or before `offset`.
 pub fn floor_boundary(text: &str, offset: usize) -> usize {
     let mut at = offset.min(text.len());
     while !text.is_char_boundary(at) {
@@ -172,14 +176,14 @@ pub fn floor_boundary(text: &str, offset: usize) -> usize {
     at
 }
 
-/// Reads one text file into the sources: bounded, UTF-8, without a byte order mark, line ends as `\n`.
+/// Reads a size-limited UTF-8 file into `sources`, removing any byte order mark and normalizing newlines to `\n`.
 ///
-/// `None` when it could not be read; why is in the reports.
+/// Reports an error and returns `None` if the file cannot be read.
 pub fn read(path: &Path, shown: Shown, sources: &mut Sources, reports: &mut Reports) -> Option<FileId> {
     add(path, read_bounded(path), shown, sources, reports)
 }
 
-/// The same for what was read already.
+/// Like [`read`], for contents that were already read.
 pub fn add(
     path: &Path,
     read: Result<Vec<u8>, String>,
@@ -206,42 +210,39 @@ pub fn add(
     }
 }
 
-/// Says where a text stops to be one.
+/// Reports the first invalid UTF-8 byte.
 pub fn not_utf8(file: FileId, bytes: &[u8], error: Utf8Error, reports: &mut Reports) {
     let at = error.valid_up_to();
     let site = Site { file, start: at, end: at + '\u{fffd}'.len_utf8() };
     let detail = if bytes.starts_with(b"\xff\xfe") || bytes.starts_with(b"\xfe\xff") {
-        "It is UTF-16. Save the file as UTF-8.".to_owned()
+        "The file is encoded as UTF-16. Save it as UTF-8.".to_owned()
     } else {
-        format!(
-            "Byte 0x{:02x} is no part of a UTF-8 text. Save the file as UTF-8.",
-            bytes.get(at).copied().unwrap_or_default()
-        )
+        format!("Byte 0x{:02x} is not valid UTF-8. Save the file as UTF-8.", bytes.get(at).copied().unwrap_or_default())
     };
-    reports.error(SpecRule::Files, site, "Not UTF-8", detail);
+    reports.error(SpecRule::Files, site, "Invalid character encoding", detail);
 }
 
-/// Reads a regular file whole if it is not larger than [`MAX_FILE_BYTES`].
+/// Reads a regular file of at most [`MAX_FILE_BYTES`].
 pub fn read_bounded(path: &Path) -> Result<Vec<u8>, String> {
-    // Asked before opening: opening a named pipe would wait for its writer.
+    // Check the file type first, because opening a named pipe blocks until it has a writer.
     let about = std::fs::metadata(path).map_err(described)?;
     if !about.is_file() {
-        return Err("It is not a regular file.".to_owned());
+        return Err("The path is not a regular file.".to_owned());
     }
     read_whole(path)
 }
 
-/// What comes through a pipe, as `-var-file=<(sops -d secrets.hclvars)` makes one; `None` where the path is none. It can be read
-/// only once.
+/// Reads a pipe, such as the one from `-var-file=<(sops -d secrets.hclvars)`. Returns `None` if `path` is not a pipe. A
+/// pipe can be read only once.
 pub fn read_pipe(path: &Path) -> Option<Result<Vec<u8>, String>> {
     if !std::fs::metadata(path).is_ok_and(|about| about.file_type().is_fifo()) {
         return None;
     }
     let (done, read) = mpsc::channel();
     let from = path.to_owned();
-    // Opening it waits for its writer already.
+    // Use a thread, because even opening the pipe blocks until it has a writer.
     std::thread::spawn(move || done.send(read_whole(&from)));
-    let late = || format!("It is a pipe, whose end did not come within {} s.", LONGEST_PIPE.as_secs());
+    let late = || format!("The pipe was not closed by its writer within {} s.", LONGEST_PIPE.as_secs());
     Some(read.recv_timeout(LONGEST_PIPE).unwrap_or_else(|_| Err(late())))
 }
 
@@ -251,21 +252,21 @@ fn read_whole(path: &Path) -> Result<Vec<u8>, String> {
     file.take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes).map_err(described)?;
     if bytes.len() as u64 > MAX_FILE_BYTES {
         let limit = MAX_FILE_BYTES / 1024 / 1024;
-        return Err(format!("It is larger than {limit} MB, the limit for one file; no spec needs that much."));
+        return Err(format!("The file is larger than the limit of {limit} MB."));
     }
     Ok(bytes)
 }
 
-#[expect(clippy::needless_pass_by_value, reason = "as `map_err` gives it")]
+#[expect(clippy::needless_pass_by_value, reason = "`map_err` passes the error by value")]
 fn described(error: std::io::Error) -> String {
     match error.kind() {
-        ErrorKind::NotFound => "There is no such file.".to_owned(),
-        ErrorKind::PermissionDenied => "This user may not read it.".to_owned(),
+        ErrorKind::NotFound => "The file does not exist.".to_owned(),
+        ErrorKind::PermissionDenied => "Permission denied.".to_owned(),
         _ => format!("{error}."),
     }
 }
 
-/// A path as it is shown: without a leading `./`.
+/// Formats a path for display, without a leading `./`.
 pub fn shown_path(path: &Path) -> String {
     let short = path.strip_prefix("./").ok().filter(|short| !short.as_os_str().is_empty());
     short.unwrap_or(path).display().to_string()

@@ -1,8 +1,8 @@
-//! What an option of etcd takes as its value, as far as its flag parser would refuse anything else.
+//! The value types of etcd options, as far as etcd's flag parser enforces them.
 
 use crate::units::{Bytes, GoDuration, Span};
 
-/// An option of etcd, as `settings` may name it.
+/// An etcd option that `settings` can set.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OptionName {
     pub name: String,
@@ -11,22 +11,22 @@ pub struct OptionName {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Takes {
-    /// A text, or a type of etcd's own.
+    /// A string, or an etcd-specific type.
     Text,
     /// A whole number.
     Whole {
         below_zero: bool,
     },
-    /// A span of time in Go's form.
+    /// A duration in Go's format.
     Duration,
     Bool,
 }
 
-/// What Go's `strconv.ParseBool` takes.
+/// The values that Go's `strconv.ParseBool` accepts.
 const BOOLS: [&str; 12] = ["1", "t", "T", "TRUE", "true", "True", "0", "f", "F", "FALSE", "false", "False"];
 
 impl Takes {
-    /// Rewrites a size or duration that etcd would refuse, such as `8Gi` or `5min`, in the form that etcd takes.
+    /// Rewrites a size or duration that etcd would reject, such as `8Gi` or `5min`, into the format that etcd accepts.
     pub(crate) fn normalize(self, option: &str, value: String) -> String {
         let rewritten = match self {
             Self::Whole { .. }
@@ -40,23 +40,24 @@ impl Takes {
         rewritten.unwrap_or(value)
     }
 
-    /// What is needed, where a value is not that.
+    /// Returns a description of the expected value if `value` is invalid.
     pub fn refuses(self, value: &str) -> Option<&'static str> {
         let (is_good, needed) = match self {
             Self::Text => return None,
             Self::Whole { below_zero: true } => (is_whole::<i64>(value), "a whole number, without a unit"),
-            Self::Whole { below_zero: false } => (is_whole::<u64>(value), "a whole number from 0 on, without a unit"),
-            Self::Duration => (
-                GoDuration::parse(value).is_some(),
-                "a span of time with its unit, such as \"500ms\", \"10s\" or \"1h30m\"",
-            ),
+            Self::Whole { below_zero: false } => {
+                (is_whole::<u64>(value), "a non-negative whole number, without a unit")
+            }
+            Self::Duration => {
+                (GoDuration::parse(value).is_some(), "a duration with a unit, such as \"500ms\", \"10s\" or \"1h30m\"")
+            }
             Self::Bool => (BOOLS.contains(&value), "true or false"),
         };
         (!is_good).then_some(needed)
     }
 }
 
-/// A duration in the largest of Go's units that divides it. Go has no days.
+/// Formats a duration in the largest Go unit that divides it evenly. Go has no unit for days.
 fn go_duration(span: Span) -> String {
     let millis = span.duration().as_millis();
     let mut units = [(3_600_000, "h"), (60_000, "m"), (1000, "s")].into_iter();
@@ -64,7 +65,7 @@ fn go_duration(span: Span) -> String {
     format!("{}{unit}", millis / length)
 }
 
-/// In decimal. Other forms that Go reads (`0x10`, `1_000`) are left to it.
+/// Checks decimal integers only. Other forms that Go accepts (`0x10`, `1_000`) are left for etcd to validate.
 fn is_whole<T: std::str::FromStr>(value: &str) -> bool {
     value.parse::<T>().is_ok() || value.starts_with('0') || value.contains('_')
 }

@@ -1,11 +1,11 @@
-//! Characters that deceive, and texts made safe to show.
+//! Detects deceptive characters and makes text safe to display.
 
 use icu_segmenter::GraphemeClusterSegmenter;
 
-/// How much of a value is repeated in a message.
+/// The maximum length of a value quoted in a message.
 const LONGEST_QUOTE: usize = 64;
 
-/// Control characters, and characters that reorder or hide text on a screen.
+/// Returns whether `c` is a control character, or reorders or hides text on screen.
 pub fn is_treacherous(c: char) -> bool {
     is_control(c) || is_bidi(c) || is_invisible(c)
 }
@@ -14,7 +14,7 @@ pub fn is_control(c: char) -> bool {
     c.is_control() || matches!(c, '\u{2028}' | '\u{2029}')
 }
 
-/// Characters that change the direction of what follows (CVE-2021-42574).
+/// Returns whether `c` changes the text direction (CVE-2021-42574).
 pub fn is_bidi(c: char) -> bool {
     matches!(c, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
@@ -24,7 +24,7 @@ pub fn is_invisible(c: char) -> bool {
         || matches!(c, '\u{fff9}'..='\u{fffb}' | '\u{e0000}'..='\u{e007f}')
 }
 
-/// A text with every treacherous character written as its number; line ends are kept.
+/// Replaces every unsafe character except newlines with its Unicode escape.
 pub fn plain(text: &str) -> String {
     if !text.contains(|c| c != '\n' && is_treacherous(c)) {
         return text.to_owned();
@@ -40,7 +40,7 @@ pub fn plain(text: &str) -> String {
     out
 }
 
-/// A text in quotes for a message: cut short, nothing in it that a terminal would act on.
+/// Quotes text for a message, truncating it and escaping unsafe characters.
 pub fn quoted(text: &str) -> String {
     let mut out = String::from("\"");
     for (count, c) in text.chars().enumerate() {
@@ -60,7 +60,7 @@ pub fn quoted(text: &str) -> String {
     out
 }
 
-/// `did you mean "x"?`, when one of the known names is near enough.
+/// Returns the known name closest to `input`, if it is close enough to suggest.
 pub fn did_you_mean<'a>(seen: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     if seen.chars().count() > LONGEST_QUOTE {
         return None;
@@ -74,17 +74,17 @@ pub fn did_you_mean<'a>(seen: &str, known: impl IntoIterator<Item = &'a str>) ->
         .map(|(_, name)| name)
 }
 
-/// The characters of a text as a reader counts them: a letter with its accents is one.
+/// Splits text into grapheme clusters, so that a letter with its accents counts as one character.
 pub fn graphemes(text: &str) -> impl Iterator<Item = &str> {
     let ends = GraphemeClusterSegmenter::new().segment_str(text).skip(1);
     ends.scan(0, |start, end| Some(&text[std::mem::replace(start, end)..end]))
 }
 
-/// Passwords, and defaults of sensitive variables, that stand in a spec as they are. Found by the letter: messages about a text that
-/// cannot be read repeat none either.
+/// Returns the passwords and sensitive defaults that appear literally in a spec. It uses text matching, so that they
+/// can also be redacted from errors about a file that does not parse.
 pub fn literal_secrets(text: &str) -> Vec<&str> {
     let mut found = Vec::new();
-    // What belongs to one variable ends at the latest where the next begins.
+    // A variable block ends no later than where the next one starts.
     for part in text.split("\nvariable") {
         let is_sensitive = part.contains("sensitive");
         for line in part.lines() {
@@ -101,7 +101,7 @@ pub fn literal_secrets(text: &str) -> Vec<&str> {
     found
 }
 
-/// `user:password` of the URLs in a line.
+/// Returns the `user:password` part of each URL in a line.
 fn logins(line: &str) -> impl Iterator<Item = &str> {
     line.match_indices("://").filter_map(|(at, found)| {
         let behind = &line[at + found.len()..];
@@ -110,7 +110,7 @@ fn logins(line: &str) -> impl Iterator<Item = &str> {
     })
 }
 
-/// The lines of private keys that were pasted into a text.
+/// Returns the lines of private keys that were pasted into `text`.
 fn private_keys(text: &str) -> impl Iterator<Item = &str> {
     let mut is_within = false;
     text.lines().map(str::trim).filter(move |line| {
@@ -121,7 +121,7 @@ fn private_keys(text: &str) -> impl Iterator<Item = &str> {
     })
 }
 
-/// The literal values that a line gives attributes whose names end so, with or without their quotes.
+/// Returns the literal values, quoted or not, that a line assigns to attributes whose names end in `name`.
 fn literals_of<'t>(name: &'t str, line: &'t str) -> impl Iterator<Item = &'t str> {
     const QUOTES: [char; 6] = ['"', '\'', '`', '\u{201c}', '\u{201d}', '\u{201e}'];
     line.match_indices(name).filter_map(move |(at, _)| {
@@ -136,13 +136,14 @@ fn literals_of<'t>(name: &'t str, line: &'t str) -> impl Iterator<Item = &'t str
     })
 }
 
-/// A version, an address or a path that somebody forgot to put in quotes: it has a point or a slash, and nothing that is an expression.
+/// Returns whether `text` looks like an unquoted version, address or path: it contains a dot or a slash, and no
+/// expression syntax.
 pub fn is_unquoted(text: &str) -> bool {
     let is_name = ["var.", "local.", "each.", "path."].iter().any(|root| text.starts_with(root));
     !is_name && text.contains(['.', '/']) && text.chars().all(|c| c.is_ascii_alphanumeric() || "._-/:".contains(c))
 }
 
-/// `a, b and c`.
+/// Joins names as `a, b and c`.
 pub fn listed<'a>(names: impl IntoIterator<Item = &'a str>) -> String {
     let names: Vec<&str> = names.into_iter().collect();
     match names.as_slice() {

@@ -32,7 +32,7 @@ pub enum Type {
 #[derive(Debug, Clone, PartialEq)]
 pub struct Field {
     pub kind: Type,
-    /// `None` where it must be given; null where `optional()` names no default.
+    /// `None` if the attribute is required. Null if `optional()` has no default.
     default: Option<Value>,
 }
 
@@ -65,26 +65,28 @@ impl Type {
                 "bool" => Ok(Self::Bool),
                 "any" => Ok(Self::Any),
                 "list" | "set" | "map" => {
-                    let detail = format!("Say of what: {}(string), for example.", name.as_str());
+                    let detail = format!("This type requires an element type, such as {}(string).", name.as_str());
                     Err(cx.reports.error(SpecRule::VariableType, site, "Incomplete type", detail))
                 }
                 "object" | "tuple" => {
                     let example =
                         if name.as_str() == "object" { "object({ name = string })" } else { "tuple([string, number])" };
-                    let detail = format!("Say of what: {example}, for example.");
+                    let detail = format!("This type requires the types of its elements, such as {example}.");
                     Err(cx.reports.error(SpecRule::VariableType, site, "Incomplete type", detail))
                 }
                 other => Err(unknown(site, other, cx)),
             },
             Expression::String(name) => {
-                let detail = format!("Types are written without quotes: type = {}.", text::plain(name.as_str()));
-                Err(cx.reports.error(SpecRule::VariableType, site, "Type in quotes", detail))
+                let detail =
+                    format!("Type constraints must not be quoted. Write type = {}.", text::plain(name.as_str()));
+                Err(cx.reports.error(SpecRule::VariableType, site, "Quoted type constraint", detail))
             }
             Expression::FuncCall(call) => Self::constructor(file, call, site, cx),
             Expression::Parenthesis(inner) => Self::read(file, inner.inner(), site, cx),
             _ => {
-                let detail = "A type is string, number, bool, any, list(…), set(…), map(…), object({…}) or tuple([…]).";
-                Err(cx.reports.error(SpecRule::VariableType, site, "Not a type", detail))
+                let detail =
+                    "A type must be string, number, bool, any, list(…), set(…), map(…), object({…}) or tuple([…]).";
+                Err(cx.reports.error(SpecRule::VariableType, site, "Invalid type specification", detail))
             }
         }
     }
@@ -105,8 +107,8 @@ impl Type {
             ("optional", _) => Err(cx.reports.error(
                 SpecRule::VariableType,
                 site,
-                "Not a type",
-                "optional() is for the attributes of object({…}) only.",
+                "Invalid type specification",
+                "optional() is allowed only for the attributes of object({…}).",
             )),
             (name, _) if NAMES.contains(&name) => {
                 let detail = "Write list(T), set(T), map(T), object({ name = T }) or tuple([T, T]).";
@@ -125,8 +127,8 @@ impl Type {
                 cx.reports.error(
                     SpecRule::VariableType,
                     site,
-                    "Not a type",
-                    "The attributes of an object type have plain names.",
+                    "Invalid type specification",
+                    "The attribute names of an object type must be literal names.",
                 );
                 failed = true;
                 continue;
@@ -141,8 +143,8 @@ impl Type {
         if failed { Err(Failed) } else { Ok(Self::Object(read)) }
     }
 
-    /// Converts a value, as Terraform does: between strings, numbers and bools, lists and sets, maps and objects.
-    /// The error says what was expected and seen in each part that is wrong; of secrets, only what was expected.
+    /// Converts a value as Terraform does: between strings, numbers and bools, lists and sets, and maps and objects.
+    /// The error gives the expected type and actual value of each mismatch, but omits sensitive values.
     pub fn convert(&self, value: Value) -> Result<Value, Mismatch> {
         let value = self.coerce(value)?;
         if !self.has_any() {
@@ -169,7 +171,7 @@ impl Type {
         if let Value::Secret(inner) = value {
             return self.coerce(*inner).map(Value::into_secret).map_err(Mismatch::hidden);
         }
-        let refuse = |value: &Value| Mismatch::here(format!("a {self} is needed"), value.show());
+        let refuse = |value: &Value| Mismatch::here(format!("expected {self}"), value.show());
         match (self, value) {
             (Self::Any, value) => Ok(value),
             (Self::String, value) => value.to_text().map(Value::String).ok_or_else(|| refuse(&value)),
@@ -225,7 +227,7 @@ impl Field {
         };
         let kind = Type::read(file, kind, site, cx)?;
         let default = kind.convert(default).map_err(|why| {
-            cx.reports.error(SpecRule::VariableValue, site, "Wrong type of default", format!("In optional(): {why}."))
+            cx.reports.error(SpecRule::VariableValue, site, "Invalid default value", format!("In optional(): {why}."))
         })?;
         Ok(Self { kind, default: Some(default) })
     }
@@ -237,7 +239,7 @@ fn convert_items<'t>(items: impl Iterator<Item = (&'t Type, Value)>) -> Result<V
     )
 }
 
-/// Attributes that the type does not name are dropped, as in Terraform.
+/// Converts an object, dropping attributes that the type does not declare, as Terraform does.
 fn convert_object(fields: &BTreeMap<String, Field>, mut items: BTreeMap<String, Value>) -> Result<Value, Mismatch> {
     let unknown: Vec<String> = items.keys().filter(|name| !fields.contains_key(*name)).cloned().collect();
     let converted = fields.iter().map(|(name, field)| {
@@ -258,12 +260,14 @@ fn convert_object(fields: &BTreeMap<String, Field>, mut items: BTreeMap<String, 
 fn unknown(site: Site, name: &str, cx: &mut Cx) -> Failed {
     let hint = match text::did_you_mean(name, NAMES) {
         Some(near) => format!("Did you mean {near}?"),
-        None => "There are string, number, bool, any, list(…), set(…), map(…), object({…}) and tuple([…]).".to_owned(),
+        None => {
+            "The types are string, number, bool, any, list(…), set(…), map(…), object({…}) and tuple([…]).".to_owned()
+        }
     };
     cx.reports.error(
         SpecRule::VariableType,
         site,
         "Unknown type",
-        format!("There is no type {}. {hint}", text::quoted(name)),
+        format!("{} is not a valid type. {hint}", text::quoted(name)),
     )
 }

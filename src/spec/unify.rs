@@ -1,11 +1,11 @@
-//! Type unification: the one type that the results of a conditional, or the elements of a list, are converted to.
+//! Type unification: finds the common type for the results of a conditional or the elements of a list.
 
 use std::collections::BTreeMap;
 
 use super::types::{Field, Type};
 use super::value::{Typing, Value};
 
-/// The type of a value. Null, and the elements of an empty collection, have the type `any`.
+/// Returns the type of a value. Null and the elements of an empty collection have the type `any`.
 pub fn type_of(value: &Value) -> Type {
     match value {
         Value::Null => Type::Any,
@@ -29,7 +29,7 @@ pub fn type_of(value: &Value) -> Type {
     }
 }
 
-/// The type that all the values can be converted to, if there is one.
+/// Returns the type that all values can be converted to, if there is one.
 pub fn common_type<'v>(values: impl IntoIterator<Item = &'v Value>) -> Option<Type> {
     unify(&values.into_iter().map(type_of).collect::<Vec<_>>())
 }
@@ -54,7 +54,8 @@ fn unify_known(types: &[&Type]) -> Option<Type> {
     }
 }
 
-/// Tuples of one length are unified position by position. Otherwise a list wins over a set, and a set over a tuple.
+/// Unifies tuples of equal length position by position. Otherwise a list takes precedence over a set, and a set over a
+/// tuple.
 fn unify_sequences(types: &[&Type]) -> Option<Type> {
     let tuples: Vec<&Vec<Type>> =
         types.iter().filter_map(|kind| if let Type::Tuple(items) = kind { Some(items) } else { None }).collect();
@@ -70,7 +71,7 @@ fn unify_sequences(types: &[&Type]) -> Option<Type> {
     unify_elements(types).map(Type::List)
 }
 
-/// Objects with the same attributes are unified attribute by attribute. Anything else becomes a map.
+/// Unifies objects with the same attributes attribute by attribute. Anything else becomes a map.
 fn unify_mappings(types: &[&Type]) -> Option<Type> {
     let objects: Vec<&BTreeMap<String, Field>> =
         types.iter().filter_map(|kind| if let Type::Object(fields) = kind { Some(fields) } else { None }).collect();

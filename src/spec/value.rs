@@ -1,4 +1,4 @@
-//! Values of expressions. A value that came from a sensitive variable knows it, and is never shown.
+//! The values of expressions. A value derived from a sensitive variable is marked and never shown.
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
@@ -7,7 +7,7 @@ use super::diagnostic::REDACTED;
 use super::number::Number;
 use super::text;
 
-/// How deep lists and maps may be nested in a value.
+/// The maximum nesting depth of lists and maps in a value.
 pub const MAX_DEPTH: usize = 64;
 
 #[derive(Debug, Clone)]
@@ -17,19 +17,19 @@ pub enum Value {
     Number(Number),
     String(String),
     List(Vec<Value>, Typing),
-    /// Sorted, without doubles.
+    /// Sorted, without duplicates.
     Set(Vec<Value>),
     Map(BTreeMap<String, Value>, Typing),
-    /// A value that must not be shown. Never directly inside another one.
+    /// A sensitive value. It never directly wraps another `Secret`.
     Secret(Box<Value>),
 }
 
-/// Whether the elements of a list or map share one type. It decides how they are converted.
+/// Whether the elements of a list or map share one type, which determines how they are converted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Typing {
     /// OpenTofu's list or map.
     Uniform,
-    /// OpenTofu's tuple or object, which is what `[…]` and `{…}` make.
+    /// OpenTofu's tuple or object, as created by `[…]` and `{…}`.
     Mixed,
 }
 
@@ -72,7 +72,7 @@ impl Value {
         Self::Number(Number::from(number as i128))
     }
 
-    /// The items must have one type.
+    /// Creates a list. All items must have the same type.
     pub fn list(items: Vec<Self>) -> Self {
         Self::List(items, Typing::Uniform)
     }
@@ -85,7 +85,7 @@ impl Value {
         Self::Map(items, Typing::Mixed)
     }
 
-    /// The elements of a list or set.
+    /// Returns the elements of a list or set.
     pub fn items(&self) -> Option<&[Self]> {
         match self {
             Self::List(items, _) | Self::Set(items) => Some(items),
@@ -101,7 +101,7 @@ impl Value {
         }
     }
 
-    /// Marks a value as one that must not be shown. That there is none is no secret.
+    /// Marks a value as sensitive. Null is never sensitive.
     #[must_use]
     pub fn into_secret(self) -> Self {
         match self {
@@ -110,7 +110,7 @@ impl Value {
         }
     }
 
-    /// The value itself, and whether it or anything in it is secret.
+    /// Returns the unmarked value, and whether any part of it was sensitive.
     pub fn open(self) -> (Self, bool) {
         let secret = self.holds_secret();
         if secret { (self.without_marks(), true) } else { (self, false) }
@@ -141,7 +141,7 @@ impl Value {
         }
     }
 
-    /// The name of its type, as messages use it.
+    /// Returns the type name used in messages.
     pub fn type_name(&self) -> &'static str {
         match self {
             Self::Null => "null",
@@ -155,21 +155,22 @@ impl Value {
         }
     }
 
-    /// `the string "x"`, cut short; never a secret.
+    /// Describes the value for a message, such as `the string "x"`. Long strings are truncated and secrets are
+    /// redacted.
     pub fn show(&self) -> String {
         match self {
             Self::Null => "null".to_owned(),
             Self::Bool(value) => value.to_string(),
             Self::Number(number) => format!("the number {number}"),
             Self::String(value) => format!("the string {}", text::quoted(value)),
-            Self::List(items, _) => format!("a list of {}", items.len()),
-            Self::Set(items) => format!("a set of {}", items.len()),
-            Self::Map(items, _) => format!("a map of {}", items.len()),
+            Self::List(items, _) => format!("a list of length {}", items.len()),
+            Self::Set(items) => format!("a set of length {}", items.len()),
+            Self::Map(items, _) => format!("a map of length {}", items.len()),
             Self::Secret(_) => REDACTED.to_owned(),
         }
     }
 
-    /// As a string where HCL converts by itself: strings, numbers, bools.
+    /// Converts a string, number or bool to a string, as HCL does implicitly.
     pub fn to_text(&self) -> Option<String> {
         match self {
             Self::Bool(value) => Some(value.to_string()),
@@ -192,7 +193,7 @@ impl Value {
     pub fn to_bool(&self) -> Option<bool> {
         match self {
             Self::Bool(value) => Some(*value),
-            // As Terraform reads them, which has them from environments.
+            // Terraform also accepts "1" and "0", which are common in environment variables.
             Self::String(value) if matches!(value.as_str(), "true" | "1") => Some(true),
             Self::String(value) if matches!(value.as_str(), "false" | "0") => Some(false),
             Self::Secret(inner) => inner.to_bool(),
@@ -200,7 +201,7 @@ impl Value {
         }
     }
 
-    /// About how many bytes it takes, and how deep it is.
+    /// Returns the approximate size in bytes and the nesting depth.
     pub fn measure(&self) -> (u64, usize) {
         const HEAD: u64 = 32;
         let of = |items: &mut dyn Iterator<Item = (u64, &Self)>| {
@@ -219,7 +220,7 @@ impl Value {
         }
     }
 
-    /// A set in OpenTofu's order: null comes last, and collections are sorted by [`Self::sort_key`].
+    /// Creates a set in OpenTofu's order: null comes last, and collections are sorted by [`Self::sort_key`].
     pub fn set_of(mut items: Vec<Self>) -> Self {
         items.sort_by(Self::order);
         items.dedup();
@@ -243,7 +244,7 @@ impl Value {
         format!("[{entries}]")
     }
 
-    /// Some order over all values, strings among themselves by bytes and numbers by size.
+    /// An arbitrary total order over all values. Strings compare by bytes, and numbers by value.
     pub fn order(&self, other: &Self) -> Ordering {
         match (self, other) {
             (Self::String(a), Self::String(b)) => a.cmp(b),
@@ -267,8 +268,8 @@ impl Value {
         }
     }
 
-    /// Every text in it that must not be shown, when the whole is secret. Keys are not collected: a key such as
-    /// `password` would be cut out of every message. Errors leave out the keys of a secret map instead.
+    /// Collects the strings to redact if this value is sensitive. Keys are not collected, because a key such as
+    /// `password` would be redacted from every message. Errors omit the keys of a sensitive map instead.
     pub fn collect_texts(&self, into: &mut Vec<String>) {
         match self {
             Self::Null | Self::Bool(_) => {}

@@ -1,5 +1,5 @@
-//! Input variables: what is declared, and what values come from the environment, from variable files and from the
-//! command line, in that order: the later wins. On the command line that goes by place, among files and single values.
+//! Input variables: their declarations and values. In increasing precedence, values come from the environment, variable
+//! files and the command line. On the command line, the last `-var` or `-var-file` wins.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -25,7 +25,7 @@ use super::types::Type;
 use super::value::Value;
 use crate::units::has_extension;
 
-/// What a variable's name in the environment starts with.
+/// The prefix of environment variables that set input variables.
 const PREFIX: &str = "QUORATE_VAR_";
 
 const KNOWN: Known =
@@ -40,7 +40,7 @@ pub struct Declaration<'a> {
     site: Site,
 }
 
-/// Where a value was given.
+/// Where a value was set.
 #[derive(Clone)]
 enum Origin {
     Environment,
@@ -48,11 +48,11 @@ enum Origin {
     File { site: Site },
 }
 
-/// A value before it is known which type it should have.
+/// A value that has not yet been converted to its variable's type.
 enum Raw {
-    /// Text of the command line or environment.
+    /// Text from the command line or the environment.
     Text(String),
-    /// An expression of a variable file.
+    /// An expression from a variable file.
     Expression(FileId, Box<Expression>),
     Value(Value),
 }
@@ -65,13 +65,14 @@ struct Given {
 /// Values by variable name; later ones replace earlier ones.
 type Values = BTreeMap<String, Given>;
 
-/// Where variable values come from: read before the declarations are evaluated, because reading adds sources.
+/// The sources of variable values. They are read before declarations are evaluated, because reading them adds to the
+/// set of source files.
 #[derive(Default)]
 pub struct Files {
     read: Vec<Source>,
 }
 
-/// One source of values, in the order in which they are taken.
+/// One source of values. Sources are applied in order.
 enum Source {
     File(FileId, FileKind),
     Line { name: String, value: String },
@@ -83,12 +84,13 @@ enum FileKind {
     Json,
 }
 
-/// The names in a spec that are declared sensitive, by the letter: enough to know before anything is evaluated.
+/// Returns whether any `variable` block has a `sensitive` attribute. The check is syntactic, so it works before
+/// evaluation.
 pub fn declares_secrets<'a>(blocks: impl Iterator<Item = &'a Block>) -> bool {
     blocks.into_iter().any(|block| block.body.has_attribute("sensitive"))
 }
 
-/// Reads all variable files: `*.auto.hclvars` and `*.auto.hclvars.json` of the directory, then what the command line gives, in its order.
+/// Reads the directory's `*.auto.hclvars` and `*.auto.hclvars.json` files, then the command-line arguments in order.
 pub fn read_files(
     auto: &[PathBuf],
     given: &[GivenOnLine],
@@ -99,7 +101,7 @@ pub fn read_files(
     let mut files = Files::default();
     let mut read = |path: &Path, piped: Option<&Result<Vec<u8>, String>>| {
         let says_json = has_extension(path, "json");
-        // A pipe has no name that would tell.
+        // A pipe has no file extension, so detect JSON from its contents.
         let is_json = |text: &Vec<u8>| text.trim_ascii_start().starts_with(b"{");
         let looks_like_json = piped.is_some_and(|text| text.as_ref().is_ok_and(is_json));
         let kind = if says_json || looks_like_json { FileKind::Json } else { FileKind::Hcl };
@@ -108,7 +110,7 @@ pub fn read_files(
             None => source::read(path, shown, sources, reports),
         };
         if file.is_none() {
-            // It may set anything.
+            // The unreadable file could have set any variable.
             reports.mark_incomplete();
         }
         file.map(|file| Source::File(file, kind))
@@ -122,20 +124,23 @@ pub fn read_files(
     files
 }
 
-/// Finds the `variable` blocks, reports doubles and bad names.
+/// Collects the `variable` blocks, and reports duplicates and invalid names.
 pub fn declarations<'a>(blocks: &[(FileId, &'a Block)], cx: &mut Cx) -> Vec<Declaration<'a>> {
     let mut found: Vec<Declaration> = Vec::new();
     for (file, block) in blocks {
         let section = Section::of_block(*file, block, "variable block", cx).expecting(&KNOWN, cx);
         let Some(name) = section.name_label(block, "Variable", "variable \"name\" { … }", cx) else { continue };
         if Ident::try_new(name).is_err() || name.contains(text::is_treacherous) {
-            let detail =
-                format!("{} is no name: letters, digits, _ and -, starting with a letter.", text::quoted(name));
-            cx.reports.error(SpecRule::Name, section.site, "Bad variable name", detail);
+            let detail = format!(
+                "{} is not a valid name. A name must start with a letter and may contain only letters, digits, _ \
+                     and -.",
+                text::quoted(name)
+            );
+            cx.reports.error(SpecRule::Name, section.site, "Invalid variable name", detail);
         } else if let Some(first) = found.iter().find(|other| other.name == name) {
             let line = cx.sources.line_seen_from(*file, first.site);
-            let detail = format!("Variable {} is declared on {line} already.", text::quoted(name));
-            cx.reports.error(SpecRule::Duplicate, section.site, "Variable declared twice", detail);
+            let detail = format!("A variable named {} was already declared on {line}.", text::quoted(name));
+            cx.reports.error(SpecRule::Duplicate, section.site, "Duplicate variable declaration", detail);
         } else {
             found.push(Declaration { name: name.to_owned(), file: *file, block, site: section.site });
         }
@@ -151,7 +156,7 @@ pub struct Unset {
     pub is_sensitive: bool,
 }
 
-/// Those that have no default and are given no value.
+/// Returns the variables that have neither a default nor a value.
 pub fn unset(declared: &[Declaration], files: &Files, environment: &[(String, String)], cx: &mut Cx) -> Vec<Unset> {
     let names: BTreeSet<String> = declared.iter().map(|declaration| declaration.name.clone()).collect();
     let mut values = Values::new();
@@ -175,7 +180,7 @@ pub fn unset(declared: &[Declaration], files: &Files, environment: &[(String, St
     unset
 }
 
-/// Gives every declared variable its value, or reports why it has none.
+/// Resolves the value of every declared variable, and reports those that have none.
 pub fn resolve(declared: &[Declaration], files: &Files, environment: &[(String, String)], cx: &mut Cx) {
     let names: BTreeSet<String> = declared.iter().map(|declaration| declaration.name.clone()).collect();
     let mut values = Values::new();
@@ -191,10 +196,10 @@ pub fn resolve(declared: &[Declaration], files: &Files, environment: &[(String, 
             Source::Line { name, value } if names.contains(name) => {
                 values.insert(name.clone(), Given { raw: Raw::Text(value.clone()), origin: Origin::CommandLine });
             }
-            // Its block may be in a part that could not be read.
+            // It may be declared in source that could not be parsed.
             Source::Line { name, .. } if cx.reports.may_be_unread(&[name]) => {}
             Source::Line { name, .. } => {
-                let summary = format!("-var sets {}, which is not declared", text::quoted(name));
+                let summary = format!("-var sets undeclared variable {}", text::quoted(name));
                 cx.reports.error_outside(SpecRule::VariableUndeclared, summary, near_variable(name, &names));
             }
         }
@@ -203,8 +208,8 @@ pub fn resolve(declared: &[Declaration], files: &Files, environment: &[(String, 
         && let Some(name) = passed_over(files, cx)
     {
         let stem = name.trim_end_matches(".tfvars").trim_end_matches(".hclvars").trim_end_matches(".auto");
-        let detail = format!("{} is not read by itself: call it {stem}.auto.hclvars.", text::quoted(&name));
-        cx.reports.warning(SpecRule::VariableFile, None, "Variables in a file that is not read", detail);
+        let detail = format!("{} is not loaded automatically. Rename it to {stem}.auto.hclvars.", text::quoted(&name));
+        cx.reports.warning(SpecRule::VariableFile, None, "Variable file is ignored", detail);
     }
     let mut resolved = BTreeMap::new();
     for declaration in declared {
@@ -214,7 +219,7 @@ pub fn resolve(declared: &[Declaration], files: &Files, environment: &[(String, 
     cx.scope.variables = resolved;
 }
 
-/// Holds all variables against their own conditions, which may use others, and locals.
+/// Checks the `validation` blocks of all variables. Conditions may refer to other variables and to locals.
 pub fn validate(declared: &[Declaration], cx: &mut Cx) {
     for declaration in declared {
         validate_one(declaration, cx);
@@ -229,16 +234,16 @@ fn from_file(file: FileId, kind: FileKind, names: &BTreeSet<String>, values: &mu
         } else if let Origin::File { site } = given.origin
             && !cx.reports.may_be_unread(&[&name])
         {
-            let detail = format!("{}{}", near_variable(&name, names), " The value is not used.");
-            cx.reports.warning(SpecRule::VariableUndeclared, Some(site), "Value for an undeclared variable", detail);
+            let detail = format!("{}{}", near_variable(&name, names), " The value is ignored.");
+            cx.reports.warning(SpecRule::VariableUndeclared, Some(site), "Value for undeclared variable", detail);
         }
     }
 }
 
 fn near_variable(name: &str, names: &BTreeSet<String>) -> String {
     match text::did_you_mean(name, names.iter().map(String::as_str)) {
-        Some(near) => format!("No variable {} is declared. Did you mean {near}?", text::quoted(name)),
-        None => format!("No variable {} is declared in this spec.", text::quoted(name)),
+        Some(near) => format!("No variable named {} is declared. Did you mean {near}?", text::quoted(name)),
+        None => format!("No variable named {} is declared in this spec.", text::quoted(name)),
     }
 }
 
@@ -269,7 +274,7 @@ fn value_of(declaration: &Declaration, given: Option<Given>, cx: &mut Cx) -> Res
 }
 
 fn is_sensitive(section: &Section, cx: &mut Cx) -> bool {
-    // When it cannot be evaluated, the careful answer is yes.
+    // If the flag cannot be evaluated, assume that the variable is sensitive.
     section.has("sensitive") && section.flag("sensitive", cx).is_none_or(|flag| flag.value)
 }
 
@@ -290,13 +295,13 @@ fn default_of(
     let Some(expression) = section.expression("default") else {
         if cx.unset_is_unknown && !cx.reports.may_be_unread(&[name, "default"]) {
             let summary = format!("Variable {} is not set", text::quoted(name));
-            let detail = "It has no default. What is made of it was not checked.";
+            let detail = "The variable has no default, so the values that depend on it were not validated.";
             cx.reports.warning(SpecRule::VariableNotSet, Some(declaration.site), summary, detail);
             return Err(Failed);
         }
         let detail = format!(
-            "It has no default. Set it: -var '{name}=…', {PREFIX}{name}=… in the environment, or {name} = … in a file \
-             that ends in .auto.hclvars or is named with -var-file."
+            "The variable has no default. Set it with -var '{name}=…', with the environment variable \
+             {PREFIX}{name}=…, or with {name} = … in a .auto.hclvars file or a -var-file."
         );
         return Err(cx.reports.missing(
             SpecRule::VariableNotSet,
@@ -311,11 +316,12 @@ fn default_of(
     let value = value.marked(secret);
     kind.unwrap_or(&Type::Any).convert(value).map_err(|mismatch| {
         let site_of = |wrong: &Wrong| wrong.site_in(expression, site);
-        report_parts(name, "Wrong type of default", site, &mismatch.told(site_of), cx)
+        report_parts(name, "Invalid default value for variable", site, &mismatch.told(site_of), cx)
     })
 }
 
-/// A file that Terraform would read unasked, or one called after its habits, and that nobody named. Beside files of Terraform it is theirs.
+/// Finds a variable file that is not loaded although its name follows Terraform's conventions for automatic loading. If
+/// the directory contains `.tf` files, the file is assumed to belong to Terraform.
 fn passed_over(files: &Files, cx: &Cx) -> Option<String> {
     let entries = std::fs::read_dir(cx.dir).into_iter().flatten().flatten();
     let names: Vec<String> = entries.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect();
@@ -331,7 +337,8 @@ fn passed_over(files: &Files, cx: &Cx) -> Option<String> {
     names.into_iter().filter(|name| !is_theirs && is_unasked(name) && !is_read(name)).min()
 }
 
-/// Text of the command line is a string where one is wanted, and an expression where anything else is.
+/// Evaluates a raw value. Command-line text is a literal string for string variables, and an expression for complex
+/// types.
 fn raw_value(
     declaration: &Declaration,
     given: &Given,
@@ -353,32 +360,32 @@ fn raw_value(
     if matches!(kind, None | Some(Type::String)) {
         return Ok(Value::String(text.clone()));
     }
-    // Numbers and bools convert from text; lists and maps are written as in a spec.
+    // Numbers and bools are converted from strings. Lists and maps use HCL syntax.
     if matches!(kind, Some(Type::Number | Type::Bool)) {
         return Ok(Value::String(text.trim().to_owned()));
     }
-    // A line end is what is left of a block of YAML.
+    // A YAML block scalar leaves a trailing newline.
     let inside = text.trim();
     let parsed = if scan::scan(inside).faults.is_empty() { hcl_edit::parser::parse_expr(inside).ok() } else { None };
     match parsed {
         Some(expression) => {
             let value = constant::evaluate_text(&expression, inside, cx);
             value.ok_or_else(|| {
-                let why = "a value written as in a spec is needed, with text in quotes, and without names and functions; single quotes around all \
-                           of it keep them from the shell: -var 'NAME=[\"a\", \"b\"]'";
+                let why = "expected a literal HCL value, with strings in quotes and no references or function calls; wrap \
+                     the argument in single quotes so that the shell keeps the double quotes: -var 'NAME=[\"a\", \
+                     \"b\"]'";
                 report_given(&declaration.name, &given.origin, why, cx)
             })
         }
         None if matches!(kind, Some(Type::Any)) => Ok(Value::String(text.clone())),
         None => {
-            let why =
-                "it cannot be read as a value; write it as in a spec, such as [\"a\", \"b\"] or { key = \"value\" }";
+            let why = "the value is not valid HCL; use a literal such as [\"a\", \"b\"] or { key = \"value\" }";
             Err(report_given(&declaration.name, &given.origin, why, cx))
         }
     }
 }
 
-/// Reports each wrong part of a value where it stands; what stands in no file, as one.
+/// Reports each type error at its location, or all of them together if the value is not from a file.
 fn report_mismatch(name: &str, given: &Given, mismatch: &Mismatch, cx: &mut Cx) -> Failed {
     let Origin::File { site } = given.origin else {
         return report_given(name, &given.origin, &mismatch.to_string(), cx);
@@ -388,7 +395,7 @@ fn report_mismatch(name: &str, given: &Given, mismatch: &Mismatch, cx: &mut Cx) 
         Raw::Expression(_, expression) => wrong.site_in(expression, site),
         Raw::Value(_) | Raw::Text(_) => wrong.site_in_json(text, site),
     });
-    report_parts(name, "Wrong type of value", site, &told, cx)
+    report_parts(name, "Invalid value for variable", site, &told, cx)
 }
 
 fn report_parts(name: &str, summary: &str, whole: Site, (told, more): &(Vec<Told>, usize), cx: &mut Cx) -> Failed {
@@ -396,13 +403,13 @@ fn report_parts(name: &str, summary: &str, whole: Site, (told, more): &(Vec<Told
     for Told { site, text, missing } in told {
         let detail = format!("For variable {name}: {text}.");
         match missing {
-            // It may be in a part that could not be read.
+            // The attribute may be in source that could not be parsed.
             Some(missing) => cx.reports.missing(SpecRule::VariableValue, *site, &[missing], (summary, detail)),
             None => cx.reports.error(SpecRule::VariableValue, *site, summary, detail),
         };
     }
     if *more > 0 {
-        let detail = format!("For variable {name}: {more} more parts are wrong.");
+        let detail = format!("For variable {name}: {more} more elements are invalid.");
         cx.reports.error(SpecRule::VariableValue, whole, summary, detail);
     }
     Failed
@@ -413,18 +420,18 @@ fn report_given(name: &str, origin: &Origin, why: &str, cx: &mut Cx) -> Failed {
     match origin {
         Origin::Environment => cx.reports.error_outside(
             SpecRule::VariableValue,
-            format!("The environment sets variable {name} to a wrong value"),
+            format!("Invalid value for variable {name} in the environment"),
             format!("For {PREFIX}{}: {why}.", name.trim_matches('"')),
         ),
         Origin::CommandLine => cx.reports.error_outside(
             SpecRule::VariableValue,
-            format!("-var sets variable {name} to a wrong value"),
+            format!("Invalid -var value for variable {name}"),
             format!("For variable {name}: {why}."),
         ),
         Origin::File { site } => cx.reports.error(
             SpecRule::VariableValue,
             *site,
-            "Wrong type of value",
+            "Invalid value for variable",
             format!("For variable {name}: {why}."),
         ),
     }
@@ -433,7 +440,7 @@ fn report_given(name: &str, origin: &Origin, why: &str, cx: &mut Cx) -> Failed {
 fn hcl_values(file: FileId, cx: &mut Cx) -> Vec<(String, Given)> {
     let before = cx.reports.count();
     let body = parse::parse(file, cx.sources, &mut cx.reports);
-    // Which of the values are secret is not known to who only reads the text.
+    // The parser does not know which values are sensitive, so redact all of them.
     cx.reports.hide_after(before, cx.sources.text(file));
     let mut values = Vec::new();
     for structure in body {
@@ -446,8 +453,8 @@ fn hcl_values(file: FileId, cx: &mut Cx) -> Vec<(String, Given)> {
             }
             Structure::Block(block) => {
                 let site = site_of(file, &block.ident, cx.sources.whole(file));
-                let detail = "A variable file holds lines such as name = value. Blocks belong in the spec.";
-                cx.reports.error(SpecRule::VariableFile, site, "Block in a variable file", detail);
+                let detail = "A variable file can contain only name = value lines. Move blocks to the spec.";
+                cx.reports.error(SpecRule::VariableFile, site, "Unexpected block in variable file", detail);
             }
         }
     }
@@ -466,18 +473,18 @@ fn json_values(file: FileId, cx: &mut Cx) -> Vec<(String, Given)> {
             places.into_iter().map(|(name, place)| (name, given(place))).collect()
         }
         Ok(_) => {
-            let detail = "A variable file in JSON is one object: { \"name\": value }.";
-            cx.reports.error(SpecRule::VariableFile, cx.sources.whole(file), "Not an object", detail);
+            let detail = "A JSON variable file must contain a single object: { \"name\": value }.";
+            cx.reports.error(SpecRule::VariableFile, cx.sources.whole(file), "Root value must be an object", detail);
             Vec::new()
         }
         Err(error) => {
             let start = offset_of(text, error.line(), error.column());
             let site = Site { file, start, end: start };
             let what = match error.classify() {
-                serde_json::error::Category::Eof => "The file ends too early.",
+                serde_json::error::Category::Eof => "The file ends unexpectedly.",
                 _ => not_json(text, start, &error.to_string()),
             };
-            cx.reports.error(SpecRule::VariableFile, site, "Not JSON", what);
+            cx.reports.error(SpecRule::VariableFile, site, "Invalid JSON", what);
             cx.reports.mark_incomplete();
             Vec::new()
         }
@@ -488,23 +495,23 @@ fn named((step, place): (Step, Range<usize>)) -> Option<(String, Range<usize>)> 
     if let Step::Key(key) = step { Some((key, place)) } else { None }
 }
 
-/// What is wrong at a place where JSON ends to be that.
+/// Describes the JSON syntax error at offset `at`.
 fn not_json(text: &str, at: usize, message: &str) -> &'static str {
     let rest = text.get(at.saturating_sub(1)..).unwrap_or_default().trim_start();
     if rest.starts_with(['/', '#']) {
-        "JSON has no comments."
+        "JSON does not allow comments."
     } else if message.starts_with("trailing comma") {
-        "No comma stands behind the last element, before this."
+        "JSON does not allow a trailing comma after the last element."
     } else if message.starts_with("key must be a string") {
-        "Names stand in double quotes: \"name\": value."
+        "Property names must be in double quotes: \"name\": value."
     } else if message.starts_with("expected `,`") {
-        "A comma is missing between the element before this and this."
+        "A comma is missing before this element."
     } else {
-        "The text does not follow the rules of JSON here."
+        "The JSON syntax is invalid here."
     }
 }
 
-/// The byte at a line and column, both from 1, column in bytes.
+/// Returns the byte offset of a 1-based line and column. The column counts bytes.
 fn offset_of(text: &str, line: usize, column: usize) -> usize {
     let before: usize = text.split_inclusive('\n').take(line.saturating_sub(1)).map(str::len).sum();
     (before + column.saturating_sub(1)).min(text.len())
@@ -528,7 +535,7 @@ fn validate_one(declaration: &Declaration, cx: &mut Cx) {
         match condition.value.to_bool() {
             Some(true) => {}
             Some(false) => {
-                let summary = format!("Variable {} has a value that is not allowed", text::quoted(&declaration.name));
+                let summary = format!("Variable {} failed validation", text::quoted(&declaration.name));
                 cx.reports.error(SpecRule::VariableCondition, condition.site, summary, message.unwrap_or_default());
             }
             None => {
@@ -540,7 +547,7 @@ fn validate_one(declaration: &Declaration, cx: &mut Cx) {
 
 const AUTO: [&str; 2] = [".auto.hclvars", ".auto.hclvars.json"];
 
-/// Whether a file of the directory holds variable values that are read without being asked for.
+/// Returns whether `path` is a variable file that is loaded automatically.
 pub fn is_auto_file(path: &Path) -> bool {
     path.file_name()
         .and_then(|name| name.to_str())

@@ -1,4 +1,4 @@
-//! Who holds a lock: a record for whoever comes second, in the state and on hosts.
+//! The record of a lock's holder, which a blocked run displays. Used for both state and host locks.
 
 use std::fmt;
 use std::time::Duration;
@@ -12,32 +12,32 @@ use crate::units::Sha256;
 
 const FORMAT: u32 = 1;
 
-/// Longest record that is read. One on a host is cut to 4000 bytes there.
+/// The maximum length of a record. Hosts truncate theirs to 4000 bytes.
 const LONGEST: usize = 4096;
 
-/// One holder of a lock.
+/// The holder of a lock.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Holder {
     pub format: u32,
     pub who: String,
-    /// The name of the machine.
+    /// The host name of the holder's machine.
     pub controller: String,
-    /// Tells two machines of one name apart: a digest, not the machine's own id.
+    /// A digest of the machine ID, which distinguishes machines with the same name.
     pub machine: Option<String>,
     pub pid: u32,
-    /// Clock ticks from boot to the start of the process: a process id alone is given away again.
+    /// The process start time, in clock ticks since boot. Needed because process IDs are reused.
     pub started: u64,
-    /// `apply`, `backup`, …
+    /// The command, such as `apply` or `backup`.
     pub command: String,
-    /// RFC 3339, UTC.
+    /// When the lock was taken, in RFC 3339, UTC.
     pub since: String,
-    /// Its run, where it makes one.
+    /// The run ID, if the command records a run.
     pub run: Option<String>,
 }
 
 impl Holder {
-    /// This process, now.
+    /// Returns a record for the current process.
     pub fn this_process(who: &str, controller: &str, command: &str, run: Option<&str>) -> Self {
         let pid = std::process::id();
         Self {
@@ -53,14 +53,14 @@ impl Holder {
         }
     }
 
-    /// As it is written down: one line.
+    /// Serializes the record as one line.
     #[must_use]
     pub fn line(&self) -> String {
         // Strings and numbers always serialize.
         serde_json::to_string(self).unwrap_or_default()
     }
 
-    /// What somebody wrote; `None` when it is no record of ours.
+    /// Parses a record. Returns `None` if the text is not a valid one.
     #[must_use]
     pub fn read(text: &str) -> Option<Self> {
         let line = text.lines().next()?;
@@ -70,19 +70,19 @@ impl Holder {
         serde_json::from_str(line).ok()
     }
 
-    /// Whether it is a process of this machine.
+    /// Returns whether the holder is a process on this machine.
     #[must_use]
     pub fn is_of_machine(&self, controller: &str) -> bool {
         self.controller == controller && self.machine == this_machine()
     }
 
-    /// Whether that very process is there. Says something only for one of this machine.
+    /// Returns whether the process is still running. Only meaningful for a holder on this machine.
     #[must_use]
     pub fn lives(&self) -> bool {
         start_of(self.pid) == Some(self.started)
     }
 
-    /// How long it has been holding the lock, by the clocks of both machines.
+    /// Returns how long the lock has been held. This compares the clocks of two machines.
     #[must_use]
     pub fn held_for(&self, now: OffsetDateTime) -> Option<Duration> {
         let since = OffsetDateTime::parse(&self.since, &Rfc3339).ok()?;
@@ -93,7 +93,7 @@ impl Holder {
 impl fmt::Display for Holder {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { who, controller, command, pid, since, .. } = self;
-        write!(f, "{who} on {controller} runs `quorate {command}` (process {pid}) since {since}")?;
+        write!(f, "{who} on {controller}, running `quorate {command}` (process {pid}) since {since}")?;
         if let Some(run) = &self.run {
             write!(f, ", run {run}")?;
         }
@@ -101,10 +101,10 @@ impl fmt::Display for Holder {
     }
 }
 
-/// Clock ticks from boot to the start of a process; `None` when it is gone, or where there is no /proc.
+/// Returns a process's start time in clock ticks since boot, or `None` if it has exited or there is no /proc.
 fn start_of(pid: u32) -> Option<u64> {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
-    // proc(5): the name in field 2 may hold anything; field 3 is the state, field 22 the start.
+    // proc(5): the name in field 2 may contain anything. Field 3 is the state, and field 22 is the start time.
     let (_, rest) = stat.rsplit_once(") ")?;
     let mut fields = rest.split_ascii_whitespace();
     let state = fields.next()?;
@@ -129,7 +129,7 @@ mod tests {
         let holder = Holder::this_process("alice", "ops1", "apply", Some("r1"));
         assert_eq!(Holder::read(&format!("{}\nmore", holder.line())), Some(holder.clone()));
         assert!(holder.lives() && holder.is_of_machine("ops1") && !holder.is_of_machine("ops2"));
-        assert!(holder.to_string().starts_with("alice on ops1 runs `quorate apply` (process "), "{holder}");
+        assert!(holder.to_string().starts_with("alice on ops1, running `quorate apply` (process "), "{holder}");
     }
 
     #[test]

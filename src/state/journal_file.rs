@@ -1,7 +1,7 @@
-//! The journal on disk: appended, fsynced before each effect and at the end, and read back with a torn last line forgiven.
+//! The journal file. It is append-only, and fsynced before each effect and at the end. Readers ignore a torn last line.
 //!
-//! Room for a whole run is set aside at the start: a disk that fills up stops a run before its first effect, and not in
-//! the middle of a step, with a member down.
+//! Disk space for the whole run is reserved at the start. A full disk therefore stops a run before its first effect,
+//! rather than in the middle of a step with a member down.
 
 use std::fs::{File, OpenOptions};
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
@@ -12,19 +12,19 @@ use crate::journal::{Entry, JOURNAL_FORMAT, Line};
 use crate::state::runs::ends_whole;
 use crate::state::{StateError, sync_names, timestamp};
 
-/// Longest journal that is read: far more than any run writes.
+/// The maximum size of a journal that is read, far more than any run writes.
 const MOST_BYTES: u64 = 256 * 1024 * 1024;
 
-/// Room that is set aside; a run of a hundred members writes less.
+/// The disk space to reserve. A run with a hundred members writes less.
 const ROOM: u64 = 4 * 1024 * 1024;
 
-/// An open journal of a run.
+/// A run's open journal.
 #[derive(Debug)]
 pub struct JournalFile {
     path: PathBuf,
     file: File,
     seq: u64,
-    /// Of all whole lines.
+    /// The total length of the complete lines, in bytes.
     length: u64,
 }
 
@@ -37,11 +37,11 @@ impl JournalFile {
             .open(path)
             .map_err(StateError::io(path, "cannot be created"))?;
         set_room_aside(&file).map_err(StateError::io(path, "cannot be written"))?;
-        path.parent().map_or(Ok(()), sync_names).map_err(StateError::io(path, "cannot be put on the disk"))?;
+        path.parent().map_or(Ok(()), sync_names).map_err(StateError::io(path, "cannot be synced to disk"))?;
         Ok(Self { path: path.to_owned(), file, seq: 0, length: 0 })
     }
 
-    /// Writes one entry, and where an effect or the end of the run follows from it, waits until all of the journal is on the disk.
+    /// Appends an entry. If an effect or the end of the run follows from it, waits until the whole journal is on disk.
     pub fn append(&mut self, entry: Entry) -> Result<Line, StateError> {
         let line = Line { format: JOURNAL_FORMAT, seq: self.seq + 1, at: timestamp(), entry };
         let mut text = serde_json::to_vec(&line).map_err(|error| StateError::Journal {
@@ -52,7 +52,7 @@ impl JournalFile {
         text.push(b'\n');
         let keep = || if line.entry.is_kept_at_once() { self.file.sync_data() } else { Ok(()) };
         if let Err(error) = (&self.file).write_all(&text).and_then(|()| keep()) {
-            // Half a line would stand before the next one. Where even that fails, readers forgive it.
+            // Remove the partial line so that it does not corrupt the next one. If this fails too, readers ignore it.
             let _ = self.file.set_len(self.length);
             return Err(StateError::io(&self.path, "cannot be written")(error));
         }
@@ -64,7 +64,7 @@ impl JournalFile {
 
 impl Drop for JournalFile {
     fn drop(&mut self) {
-        // Gives back what was set aside and not used. What stays after a crash is less than anybody will miss.
+        // Release the unused reservation. After a crash it remains, but it is small.
         let _ = self.file.set_len(self.length);
     }
 }
@@ -75,7 +75,7 @@ fn set_room_aside(file: &File) -> std::io::Result<()> {
     use rustix::io::Errno;
     match fallocate(file, FallocateFlags::KEEP_SIZE, 0, ROOM) {
         Err(errno @ (Errno::NOSPC | Errno::DQUOT | Errno::FBIG | Errno::IO | Errno::ROFS)) => Err(errno.into()),
-        // Not every file system can.
+        // Not every file system supports `fallocate`.
         Ok(()) | Err(_) => Ok(()),
     }
 }
@@ -85,12 +85,12 @@ fn set_room_aside(_file: &File) -> std::io::Result<()> {
     Ok(())
 }
 
-/// Takes a last line away that was cut short. True when there was one.
+/// Removes a truncated last line. Returns whether there was one.
 pub(super) fn cut_torn_tail(path: &Path) -> Result<bool, StateError> {
     if ends_whole(path).map_err(StateError::io(path, "cannot be read"))? {
         return Ok(false);
     }
-    // No journal of ours: reading it will say so.
+    // Too large to be a journal. Reading it will report that.
     if std::fs::metadata(path).is_ok_and(|meta| meta.len() > MOST_BYTES) {
         return Ok(false);
     }
@@ -109,24 +109,24 @@ pub(super) fn cut_torn_tail(path: &Path) -> Result<bool, StateError> {
     Ok(true)
 }
 
-/// What a journal says.
+/// The contents of a journal.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ReadBack {
     pub lines: Vec<Line>,
-    /// The last line was cut short (a crash while it was written): it is left out.
+    /// Whether the last line was truncated by a crash, and therefore omitted.
     pub torn: bool,
 }
 
-/// Reads a journal. A torn last line is forgiven; anything else that is wrong is an error with its place.
+/// Reads a journal. A torn last line is ignored, and any other problem is an error with its line number.
 pub fn read_journal(path: &Path) -> Result<ReadBack, StateError> {
-    // To open a pipe would wait for somebody to write into it.
+    // Opening a pipe would block until a writer appears.
     if std::fs::metadata(path).is_ok_and(|found| !found.is_file()) {
-        return Err(StateError::Journal { path: path.to_owned(), line: 1, reason: "it is no file".to_owned() });
+        return Err(StateError::Journal { path: path.to_owned(), line: 1, reason: "not a regular file".to_owned() });
     }
     let file = File::open(path).map_err(StateError::io(path, "cannot be read"))?;
     let size = file.metadata().map_err(StateError::io(path, "cannot be read"))?.len();
     if size > MOST_BYTES {
-        let reason = format!("{size} bytes are too many for a journal");
+        let reason = format!("too large for a journal ({size} bytes)");
         return Err(StateError::Journal { path: path.to_owned(), line: 1, reason });
     }
     let mut reader = BufReader::new(file.take(MOST_BYTES));
@@ -144,17 +144,18 @@ pub fn read_journal(path: &Path) -> Result<ReadBack, StateError> {
             return Ok(ReadBack { lines, torn: true });
         }
         let value: serde_json::Value =
-            serde_json::from_slice(&raw).map_err(|error| wrong(format!("not a line of a journal: {error}")))?;
+            serde_json::from_slice(&raw).map_err(|error| wrong(format!("not a valid journal line: {error}")))?;
         let format = value.get("format").and_then(serde_json::Value::as_u64);
         if format != Some(u64::from(JOURNAL_FORMAT)) {
             return Err(wrong(format!(
-                "journal format {}; this quorate reads format {JOURNAL_FORMAT}",
+                "journal format {} is not supported; this version of quorate reads format {JOURNAL_FORMAT}",
                 format.map_or_else(|| "missing".to_owned(), |format| format.to_string())
             )));
         }
-        let line: Line = serde_json::from_value(value).map_err(|error| wrong(format!("not understood: {error}")))?;
+        let line: Line =
+            serde_json::from_value(value).map_err(|error| wrong(format!("invalid journal entry: {error}")))?;
         if line.seq != number {
-            return Err(wrong(format!("line {} stands where line {number} should", line.seq)));
+            return Err(wrong(format!("found sequence number {}, expected {number}", line.seq)));
         }
         lines.push(line);
     }
@@ -211,7 +212,7 @@ mod tests {
         let second = text.lines().nth(1).unwrap();
         std::fs::write(&path, format!("{text}{second}\n")).unwrap();
         let error = read_journal(&path).unwrap_err().to_string();
-        assert!(error.contains("journal.jsonl:4: line 2 stands where line 4 should"), "{error}");
+        assert!(error.contains("journal.jsonl:4: found sequence number 2, expected 4"), "{error}");
     }
 
     #[test]
@@ -226,7 +227,7 @@ mod tests {
         let read_only = OpenOptions::new().read(true).open(&path).unwrap();
         let mut journal = JournalFile { path: path.clone(), file: read_only, seq: 1, length: 10 };
         assert!(journal.append(Entry::StopRequested { signal: "SIGINT".to_owned() }).is_err());
-        assert!(JournalFile::create(&path).is_err(), "a journal is never written over");
+        assert!(JournalFile::create(&path).is_err(), "a journal is never overwritten");
         assert!(JournalFile::create(&path.join("below")).is_err());
     }
 
@@ -246,11 +247,11 @@ mod tests {
     fn a_journal_of_zeros_or_without_end_is_refused() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("journal.jsonl");
-        // What some file systems leave of a file after a power cut.
+        // Some file systems leave zeros in a file after a power loss.
         std::fs::write(&path, b"\0\0\0\0\n").unwrap();
         assert!(read_journal(&path).unwrap_err().to_string().contains("journal.jsonl:1:"));
         std::fs::File::create(&path).unwrap().set_len(MOST_BYTES + 1).unwrap();
-        assert!(read_journal(&path).unwrap_err().to_string().contains("too many"));
+        assert!(read_journal(&path).unwrap_err().to_string().contains("too large"));
     }
 
     #[test]

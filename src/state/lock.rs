@@ -1,5 +1,5 @@
-//! The lock of the state: an flock'd file, which goes with its holder, also after kill -9; and in it a record of the
-//! holder, for people. A record without a lock is what a dead holder left.
+//! The state lock: an flock, which is released when its holder exits, even after kill -9. The file also holds a record
+//! of the holder, for display. A record without the flock was left by a holder that died.
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, Read as _};
@@ -15,37 +15,37 @@ use crate::state::{State, StateError, make_private_dir};
 
 const NAME: &str = "lock";
 
-/// A holder that was just killed may need a moment to be gone.
+/// A holder that was just killed may take a moment to exit.
 const TRIES: u32 = 10;
-/// Between two tries for the lock.
+/// The delay between attempts to take the lock.
 const PAUSE: Duration = Duration::from_millis(50);
 
-/// Most of the file that is read.
+/// The maximum number of bytes read from the lock file.
 const MOST_BYTES: u64 = 8 * 1024;
 
-/// The lock, held. It goes when this is dropped.
+/// The held lock. Dropping it releases the lock.
 #[derive(Debug)]
 pub struct StateLock {
     file: File,
     path: PathBuf,
     pub holder: Holder,
-    /// Who held it before, and died without giving it back.
+    /// The previous holder, if it died without releasing the lock.
     pub left_by: Option<Holder>,
 }
 
-/// What the lock is right now.
+/// The current state of the lock.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum LockSeen {
     Free,
-    /// Somebody lives who holds it. Who is not known in the first moment.
+    /// A live process holds the lock. The holder is unknown until it has written its record.
     Held(Option<Holder>),
-    /// Nobody of this machine holds it, but a record says that somebody did, and never gave it back.
+    /// No process on this machine holds the lock, but a holder's record was never cleared.
     Left(Holder),
 }
 
 impl State {
-    /// Takes the lock. Refused while somebody else has it, and where the record names a holder on another machine: not
-    /// every file system carries locks from one machine to the other.
+    /// Takes the lock. Fails if another process holds it, or if the record names a holder on another machine, because
+    /// not every file system shares locks between machines.
     pub fn lock(&self, holder: Holder) -> Result<StateLock, StateError> {
         make_private_dir(self.dir())?;
         let path = self.dir().join(NAME);
@@ -61,13 +61,13 @@ impl State {
         Ok(StateLock { file, path, holder, left_by })
     }
 
-    /// Looks at the lock without taking it.
+    /// Returns the state of the lock without keeping it.
     pub fn look_at_lock(&self) -> Result<LockSeen, StateError> {
         let path = self.dir().join(NAME);
         if !path.exists() {
             return Ok(LockSeen::Free);
         }
-        // Who may only read may look as well.
+        // Open read-only, so that read access is enough.
         let file = File::open(&path).map_err(StateError::io(&path, "cannot be opened"))?;
         if !take(&file, &path)? {
             return Ok(LockSeen::Held(read(&file)));
@@ -75,7 +75,7 @@ impl State {
         Ok(read(&file).map_or(LockSeen::Free, LockSeen::Left))
     }
 
-    /// Takes the record away that a holder left. False when somebody holds the lock by now, or the record is another.
+    /// Removes a stale holder's record. Returns false if the lock is now held, or the record has changed.
     pub fn clear_lock(&self, seen: &Holder) -> Result<bool, StateError> {
         let path = self.dir().join(NAME);
         let file = open(&path)?;
@@ -88,7 +88,7 @@ impl State {
 }
 
 impl StateLock {
-    /// One holder may make several runs, one after the other: whoever looks sees which is at work.
+    /// Records the active run, since one holder may perform several runs in sequence.
     pub fn note_run(&self, run: &str) -> Result<(), StateError> {
         if self.holder.run.as_deref() == Some(run) {
             return Ok(());
@@ -100,7 +100,7 @@ impl StateLock {
 
 impl Drop for StateLock {
     fn drop(&mut self) {
-        // Should that fail, the next one takes us for dead, and we are.
+        // If this fails, the next holder treats the record as stale, which is correct.
         let _ = write(&self.file, &self.path, "");
     }
 }
@@ -116,7 +116,7 @@ fn open(path: &Path) -> Result<File, StateError> {
         .map_err(StateError::io(path, "cannot be opened"))
 }
 
-/// False when somebody else has it.
+/// Takes the flock. Returns false if another process holds it.
 fn take(file: &File, path: &Path) -> Result<bool, StateError> {
     for attempt in 1.. {
         match flock(file, FlockOperation::NonBlockingLockExclusive) {
@@ -129,7 +129,7 @@ fn take(file: &File, path: &Path) -> Result<bool, StateError> {
                     path: path.to_owned(),
                     action: "cannot be locked",
                     reason: io::Error::from(errno),
-                    fix: "put the state directory on a file system that has locks (`state \"local\" { path = … }`)",
+                    fix: "put the state directory on a file system that supports locks (`state \"local\" { path = … }`)",
                 });
             }
         }
@@ -172,7 +172,7 @@ mod tests {
         let (_dir, state) = state();
         let lock = state.lock(Holder { run: Some("first".to_owned()), ..holder("alice") }).unwrap();
         lock.note_run("second").unwrap();
-        let LockSeen::Held(Some(seen)) = state.look_at_lock().unwrap() else { panic!("it is held") };
+        let LockSeen::Held(Some(seen)) = state.look_at_lock().unwrap() else { panic!("the lock should be held") };
         assert_eq!((seen.run.as_deref(), seen.who.as_str()), (Some("second"), "alice"));
     }
 
@@ -193,7 +193,7 @@ mod tests {
             assert!(text.contains(word), "{word:?} is not in {text}");
         }
         assert!(matches!(state.look_at_lock().unwrap(), LockSeen::Held(Some(held)) if held.who == "alice"));
-        assert!(!state.clear_lock(&lock.holder).unwrap(), "who lives keeps it");
+        assert!(!state.clear_lock(&lock.holder).unwrap(), "a live holder keeps the lock");
         drop(lock);
         assert_eq!(state.look_at_lock().unwrap(), LockSeen::Free);
         state.lock(holder("bob")).unwrap();
@@ -216,7 +216,7 @@ mod tests {
         let error = state.lock(holder("bob")).unwrap_err();
         assert!(matches!(error, StateError::LockedElsewhere { .. }), "{error:?}");
         assert!(error.advised().pack().contains("quorate unlock"), "{error}");
-        assert!(!state.clear_lock(&holder("carol")).unwrap(), "only the record that was shown");
+        assert!(!state.clear_lock(&holder("carol")).unwrap(), "only the record that was shown is cleared");
         assert!(state.clear_lock(&away).unwrap());
         state.lock(holder("bob")).unwrap();
     }

@@ -1,7 +1,8 @@
-//! State: what quorate keeps on the controller between runs: runs with their plan and journal, backups, downloads.
+//! The state that quorate keeps on the controller between runs: plans, journals, backups and downloads.
 //!
-//! A folder (0700) beside the spec. Files are 0600, written whole and renamed, or, for a journal, appended and fsynced
-//! line by line. This room stores and reads back; it knows nothing of what the lines mean to a run.
+//! It is a directory (mode 0700) next to the spec. Files have mode 0600 and are replaced atomically, except that
+//! journals are appended and fsynced line by line. This module only stores and reads them, and does not interpret
+//! journal entries.
 
 mod holder;
 mod journal_file;
@@ -26,7 +27,7 @@ use crate::atomic_file::{self, Kind};
 use crate::plan::model::Plan;
 use crate::units::{ClusterName, Hinted};
 
-/// How ids and names of folders say a second.
+/// The timestamp format of IDs and directory names.
 const ID_SECOND: &[BorrowedFormatItem<'_>] = format_description!("[year][month][day]T[hour][minute][second]Z");
 
 #[derive(Debug, thiserror::Error)]
@@ -35,16 +36,16 @@ pub enum StateError {
     Io { path: PathBuf, action: &'static str, reason: io::Error, fix: &'static str },
     #[error("{path}:{line}: {reason}")]
     Journal { path: PathBuf, line: u64, reason: String },
-    #[error("{}: there is no run {id:?}", dir.display())]
+    #[error("{}: run {id:?} does not exist", dir.display())]
     NoRun { id: String, dir: PathBuf },
     #[error(
-        "{}: the state is in use: {}",
+        "{}: the state is locked: {}",
         path.display(),
-        holder.as_ref().map_or_else(|| "by whom is not known yet".to_owned(), ToString::to_string)
+        holder.as_ref().map_or_else(|| "holder not yet known".to_owned(), ToString::to_string)
     )]
     Locked { path: PathBuf, holder: Option<Box<Holder>> },
     #[error(
-        "{}: the state was in use on another machine, and nobody there has given it back: {holder}",
+        "{}: the state was locked from another machine and never released: {holder}",
         path.display()
     )]
     LockedElsewhere { path: PathBuf, holder: Box<Holder> },
@@ -55,16 +56,15 @@ impl Hinted for StateError {
         let hint: &str = match self {
             Self::Io { fix, .. } => fix,
             Self::Journal { .. } => {
-                "leave the file as it is for whoever looks into it; what is to be done next shows `quorate plan`"
+                "leave the file as it is for investigation; run `quorate plan` to see what to do next"
             }
-            Self::NoRun { .. } => "see which there are: `quorate runs`",
+            Self::NoRun { .. } => "run `quorate runs` to list the runs",
             Self::Locked { .. } => {
-                "wait until that has ended, or end it there (Ctrl-C brings it to a safe end); \
-         the lock goes with its holder, also after kill -9"
+                "wait for that command to finish, or stop it safely with Ctrl-C; the lock is released when it exits, \
+                 even after kill -9"
             }
             Self::LockedElsewhere { .. } => {
-                "whether that still \
-         goes on cannot be seen from here: look there; if it does not, take its record away: `quorate unlock`"
+                "check on that machine whether the process is still running; if it is not, run `quorate unlock`"
             }
         };
         vec![hint.to_owned()]
@@ -78,17 +78,18 @@ impl StateError {
             path,
             action,
             reason,
-            fix: "make the state directory writable, with room on its disk; nothing is done that cannot be recorded",
+            fix: "make the state directory writable, with free disk space; quorate makes no change that it cannot \
+                 record",
         }
     }
 }
 
 const CACHE: &str = "cache";
 const SEEN_FILES: &str = "seen-files.json";
-/// Before the name of a cluster.
+/// The prefix of a baseline's file name, followed by the cluster name.
 const AS_LEFT: &str = "as-left-";
 
-/// Most bytes of it: a file takes some 250, and there are at most 48 a host.
+/// The read limit for a cached file. An entry takes about 250 bytes, and a host has at most 48.
 const MOST_NOTED: u64 = 4 * 1024 * 1024;
 
 /// The state directory.
@@ -97,7 +98,7 @@ pub struct State {
     dir: PathBuf,
 }
 
-/// One run's folder.
+/// The directory of one run.
 #[derive(Debug)]
 pub struct Run {
     pub id: String,
@@ -105,7 +106,8 @@ pub struct Run {
 }
 
 impl State {
-    /// The state in a folder. What has to be kept makes the folder: who only looks can do so where nothing can be written.
+    /// Returns the state in a directory. The directory is created on the first write, so read-only commands need no
+    /// write access.
     pub fn at(dir: &Path) -> Self {
         Self { dir: dir.to_owned() }
     }
@@ -114,32 +116,32 @@ impl State {
         &self.dir
     }
 
-    /// Where downloaded releases are kept; it need not be there.
+    /// Returns the directory for downloaded releases, which may not exist.
     pub fn cache_dir(&self) -> PathBuf {
         self.dir.join(CACHE)
     }
 
-    /// The same, made where it is not there.
+    /// Like [`Self::cache_dir`], but creates the directory if needed.
     pub fn make_cache_dir(&self) -> Result<PathBuf, StateError> {
         self.private(CACHE)
     }
 
-    /// What the looks before have read of files on hosts, as they left it; nothing where that cannot be read.
+    /// Returns what earlier observations cached about files on the hosts. Empty if it cannot be read.
     pub fn seen_files(&self) -> Vec<u8> {
         self.noted(SEEN_FILES)
     }
 
-    /// For the next look. To lose it costs time, nothing else; several commands may do this at once.
+    /// Saves the file cache for the next observation. Losing it only costs time, and concurrent writes are safe.
     pub fn keep_seen_files(&self, text: &[u8]) {
         self.note(SEEN_FILES, text);
     }
 
-    /// What the members of a cluster were started with when somebody last approved of it; nothing where that cannot be read.
+    /// Returns a cluster's drift baseline: its members' startup options as last approved. Empty if it cannot be read.
     pub fn as_left(&self, cluster: &ClusterName) -> Vec<u8> {
         self.noted(&format!("{AS_LEFT}{cluster}.json"))
     }
 
-    /// For the looks for drift.
+    /// Saves a cluster's drift baseline.
     pub fn keep_as_left(&self, cluster: &ClusterName, text: &[u8]) {
         self.note(&format!("{AS_LEFT}{cluster}.json"), text);
     }
@@ -152,39 +154,40 @@ impl State {
         read.unwrap_or_default()
     }
 
-    /// Whole or not at all. Who only looks may do so where nothing can be written.
+    /// Writes a file atomically. Errors are ignored, because read-only commands must work without a writable state.
     fn note(&self, name: &str, text: &[u8]) {
         let keep = || -> io::Result<()> {
             private_dir(&self.dir)?;
             atomic_file::write(&self.dir.join(name), text, Kind::Cache)
         };
         if let Err(error) = keep() {
-            tracing::debug!(%error, name, "a note is not kept");
+            tracing::debug!(%error, name, "cannot write a cache file");
         }
     }
 
-    /// Where the sockets of SSH connections are: short-lived. Who connects makes it.
+    /// Returns the directory for short-lived SSH sockets. The code that connects creates it.
     pub fn socket_dir(&self) -> PathBuf {
         self.dir.join("sockets")
     }
 
-    /// Where trial restores run: emptied after each.
+    /// Returns the directory for test restores, which is emptied after each one.
     pub fn scratch_dir(&self) -> Result<PathBuf, StateError> {
         self.private("scratch")
     }
 
-    /// Where data directories that are made of v2 backups wait until they are in place on their hosts.
+    /// Returns the directory that holds the data directories built from v2 backups, until they are installed on their
+    /// hosts.
     pub fn restores_dir(&self, cluster: &ClusterName) -> Result<PathBuf, StateError> {
         Ok(self.private("restores")?.join(cluster.as_str()))
     }
 
-    /// Begins a run: its folder, with the plan in it.
+    /// Starts a run by creating its directory and saving the plan in it.
     pub fn begin_run(&self, plan: &Plan) -> Result<Run, StateError> {
         self.begin_run_as(&self.next_run_id()?, plan)
     }
 
-    /// An id for the next run. It sorts behind those of all runs that are kept here, also where two begin within one
-    /// millisecond or the clock went back: what the last run was decides on which backup is the way back.
+    /// Returns an ID that sorts after all stored runs, even if two runs start in the same millisecond or the clock went
+    /// backward. The order matters because the latest run determines which backup a rollback uses.
     pub fn next_run_id(&self) -> Result<String, StateError> {
         let now = OffsetDateTime::now_utc();
         let last = self.run_ids()?.iter().filter_map(|id| time_of_id(id)).max();
@@ -192,7 +195,7 @@ impl State {
         Ok(id_of(after.map_or(now, |after| now.max(after))))
     }
 
-    /// The same, under an id that was made before: the locks of a run name it.
+    /// Like [`Self::begin_run`], with an ID that was allocated earlier so that the run's locks can name it.
     pub fn begin_run_as(&self, id: &str, plan: &Plan) -> Result<Run, StateError> {
         let id = id.to_owned();
         let dir = self.private("runs")?.join(&id);
@@ -201,10 +204,10 @@ impl State {
             path: dir.join("plan.json"),
             action: "cannot be written",
             reason: io::Error::other(error),
-            fix: "report this: a plan always serializes",
+            fix: "report this bug: a plan always serializes",
         })?;
         write_private(&dir.join("plan.json"), &text)?;
-        sync_names(&self.dir.join("runs")).map_err(StateError::io(&dir, "cannot be put on the disk"))?;
+        sync_names(&self.dir.join("runs")).map_err(StateError::io(&dir, "cannot be synced to disk"))?;
         Ok(Run { id, dir })
     }
 
@@ -221,16 +224,16 @@ impl Run {
     }
 }
 
-/// An id that sorts by the time at which it was made, to the millisecond.
+/// Returns an ID that sorts by creation time, to the millisecond.
 pub fn new_id() -> String {
     id_of(OffsetDateTime::now_utc())
 }
 
-/// The second for people, then eight hexadecimal digits: three of the millisecond, five that are random.
+/// Formats a readable timestamp, followed by eight hexadecimal digits: three for the millisecond and five random ones.
 fn id_of(now: OffsetDateTime) -> String {
     let stamp = now.format(ID_SECOND).unwrap_or_else(|_| now.unix_timestamp().to_string());
     let mut random = [0u8; 4];
-    // Without randomness from the system the process id still tells two of one millisecond apart.
+    // Without system randomness, the process ID still distinguishes two IDs from the same millisecond.
     if getrandom::fill(&mut random).is_err() {
         random = std::process::id().to_be_bytes();
     }
@@ -238,7 +241,8 @@ fn id_of(now: OffsetDateTime) -> String {
     format!("{stamp}-{:03x}{random:05x}", now.millisecond())
 }
 
-/// The time of an id, as [`id_of`] writes it. Where those three digits say something else it is up to four seconds late.
+/// Parses the time of an ID from [`id_of`]. If the three digits are not milliseconds, the result is up to four seconds
+/// late.
 fn time_of_id(id: &str) -> Option<OffsetDateTime> {
     let (stamp, digits) = id.split_once('-')?;
     let second = PrimitiveDateTime::parse(stamp, ID_SECOND).ok()?.assume_utc();
@@ -246,12 +250,12 @@ fn time_of_id(id: &str) -> Option<OffsetDateTime> {
     second.checked_add(time::Duration::milliseconds(millisecond))
 }
 
-/// Now, as people and other programs read it.
+/// Returns the current time in RFC 3339.
 pub fn timestamp() -> String {
     stamp_of(OffsetDateTime::now_utc())
 }
 
-/// A moment in UTC, always with three digits of a second, so that columns stay where they are.
+/// Formats a UTC time, always with three fractional digits so that columns stay aligned.
 pub fn stamp_of(now: OffsetDateTime) -> String {
     now.format(format_description!("[year]-[month]-[day]T[hour]:[minute]:[second].[subsecond digits:3]Z"))
         .unwrap_or_else(|_| now.unix_timestamp().to_string())
@@ -265,12 +269,12 @@ fn private_dir(dir: &Path) -> io::Result<()> {
     fs::DirBuilder::new().recursive(true).mode(0o700).create(dir)
 }
 
-/// Writes a file whole, 0600, by way of a part file and a rename.
+/// Writes a file atomically, with mode 0600.
 pub fn write_private(path: &Path, content: &[u8]) -> Result<(), StateError> {
     atomic_file::write(path, content, Kind::Private).map_err(StateError::io(path, "cannot be written"))
 }
 
-/// Puts the names in a folder on the disk: after a loss of power, a file that is there and has no name is lost.
+/// Fsyncs a directory. Otherwise a power loss could drop the entry of a file that was already synced.
 fn sync_names(dir: &Path) -> io::Result<()> {
     fs::File::open(dir)?.sync_all()
 }
@@ -294,7 +298,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let state = State::at(dir.path());
         let plan = crate::view::testing::fixtures::upgrade();
-        // One from a time when the clock went ahead by years, of the format without milliseconds.
+        // An ID in the format without milliseconds, from a clock that was years ahead.
         state.begin_run_as("20991231T235959Z-ffffffff", &plan).unwrap();
         let begun: Vec<String> = (0..20).map(|_| state.begin_run(&plan).unwrap().id).collect();
         let mut ids = state.run_ids().unwrap();
@@ -342,7 +346,7 @@ mod tests {
         use std::os::unix::fs::PermissionsExt as _;
         let dir = tempfile::tempdir().unwrap();
         let state = State::at(&dir.path().join("state"));
-        assert_eq!((state.run_ids().unwrap().len(), state.dir().exists()), (0, false), "who only looks makes nothing");
+        assert_eq!((state.run_ids().unwrap().len(), state.dir().exists()), (0, false), "reading creates nothing");
         let cache = state.make_cache_dir().unwrap();
         assert_eq!(fs::metadata(cache).unwrap().permissions().mode() & 0o777, 0o700);
         let file = dir.path().join("x.json");

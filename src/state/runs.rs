@@ -1,4 +1,4 @@
-//! Runs that are kept: which there are, and what one holds.
+//! Lists and reads stored runs.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -17,20 +17,20 @@ use crate::state::journal_file::{ReadBack, cut_torn_tail, read_journal};
 use crate::state::{State, StateError, write_private};
 use crate::units::ClusterName;
 
-/// Longest plan that is read: a plan of a hundred members is below one megabyte.
+/// The maximum size of a plan that is read. A plan for a hundred members is under one megabyte.
 const MOST_PLAN_BYTES: u64 = 64 * 1024 * 1024;
 
-/// A run as it is kept.
+/// A stored run.
 #[derive(Debug)]
 pub struct StoredRun {
     pub id: String,
     pub dir: PathBuf,
-    /// Its plan, or why it cannot be read: a run can be told of without.
+    /// The plan, or the reason that it cannot be read. A run can be shown without it.
     pub plan: Result<Plan, String>,
     pub journal: ReadBack,
 }
 
-/// Of which cluster a run is, and what it was for: told by the beginning of its plan.
+/// A run's cluster and kind, read from the start of its plan.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 pub struct RunHead {
     pub cluster: ClusterName,
@@ -38,7 +38,7 @@ pub struct RunHead {
 }
 
 impl StoredRun {
-    /// Each step that was done, and how long that took: effects and the waits after them.
+    /// Returns each completed step with its duration, including its effects and the waits after them.
     pub fn steps_took(&self) -> Vec<StepTook> {
         let Ok(plan) = &self.plan else { return Vec::new() };
         let mut took: BTreeMap<StepId, u64> = BTreeMap::new();
@@ -62,21 +62,21 @@ impl StoredRun {
     }
 }
 
-/// Most entries of a folder that are looked at for [`ids_in`].
+/// The maximum number of directory entries that [`ids_in`] reads.
 const MOST_ENTRIES: usize = 20_000;
 
-/// In the folder of the runs, before a cluster's name.
+/// The prefix of a marker file in the runs directory, followed by the cluster name.
 const SERVED: &str = "served-";
-/// In a run's folder.
+/// File names in a run's directory.
 const LOGS: &str = "logs.json";
 const COMMAND: &str = "command.json";
 const REPORT: &str = "report.html";
 
-/// Most bytes of what is kept of members' logs: a run keeps some dozens of lines a member.
+/// The maximum size of the stored member logs. A run stores a few dozen lines per member.
 const MOST_LOGS: u64 = 4 * 1024 * 1024;
 
 impl State {
-    /// The ids of all runs, oldest first.
+    /// Returns the IDs of all runs, oldest first.
     pub fn run_ids(&self) -> Result<Vec<String>, StateError> {
         let dir = self.dir().join("runs");
         let entries = match fs::read_dir(&dir) {
@@ -97,13 +97,13 @@ impl State {
         Ok(ids)
     }
 
-    /// Reads a run. One that cannot be trusted (garbage, another format, a copy of another run's folder) is an error with
-    /// its place.
+    /// Reads a run. An untrustworthy one (corrupt, in another format, or a copy of another run's directory) is an error
+    /// with its location.
     pub fn run(&self, id: &str) -> Result<StoredRun, StateError> {
         let dir = self.run_dir(id)?;
         let path = dir.join("journal.jsonl");
         let journal = match read_journal(&path) {
-            // Killed before its first line.
+            // The run was killed before it wrote its first line.
             Err(StateError::Io { reason, .. }) if reason.kind() == std::io::ErrorKind::NotFound => ReadBack::default(),
             read => read?,
         };
@@ -113,30 +113,28 @@ impl State {
                 Entry::RunStarted { run, .. } if run == id => {}
                 Entry::RunStarted { run, .. } => {
                     return Err(wrong(format!(
-                        "it is the journal of run {run}, in the folder of run {id}: this folder is a copy"
+                        "this is the journal of run {run}, so the directory of run {id} is a copy"
                     )));
                 }
                 _ => {
-                    return Err(wrong(
-                        "the first line of a journal says which run it is of; this one does not".to_owned(),
-                    ));
+                    return Err(wrong("the first line of the journal does not identify its run".to_owned()));
                 }
             }
         }
         Ok(StoredRun { id: id.to_owned(), plan: read_plan(&dir.join("plan.json")), dir, journal })
     }
 
-    /// Reads of a run only what it takes to pass over it. `None` where that cannot be read.
+    /// Reads only enough of a run to decide whether to skip it. Returns `None` if it is unreadable.
     pub fn run_head(&self, id: &str) -> Option<RunHead> {
         read_plan(&self.run_dir(id).ok()?.join("plan.json")).ok()
     }
 
-    /// Whether the cluster was ever seen to serve. Where that cannot be told, it may have been.
+    /// Returns whether the cluster was ever seen serving. If that cannot be determined, assumes that it was.
     pub fn has_served(&self, cluster: &ClusterName) -> bool {
         self.served_mark(cluster).try_exists().unwrap_or(true)
     }
 
-    /// For good, or until somebody moves the runs away.
+    /// Records that the cluster has served. The marker lasts until the runs directory is removed.
     pub fn mark_served(&self, cluster: &ClusterName) -> Result<(), StateError> {
         let path = self.served_mark(cluster);
         self.private("runs")?;
@@ -148,22 +146,23 @@ impl State {
         self.dir().join("runs").join(format!("{SERVED}{cluster}"))
     }
 
-    /// Keeps what was unexpected in the members' logs of a run: its events are not in the journal.
+    /// Saves the unexpected lines from the members' logs, which are not in the journal.
     pub fn keep_logs(&self, id: &str, logs: &[u8]) -> Result<(), StateError> {
         write_private(&self.run_dir(id)?.join(LOGS), logs)
     }
 
-    /// What was kept of the logs; `None` where nothing was, or more than is read.
+    /// Returns the saved log lines, or `None` if there are none or they exceed the size limit.
     pub fn logs(&self, id: &str) -> Option<Vec<u8>> {
         self.kept(id, LOGS)
     }
 
-    /// Keeps the command that finishes a run, as it was given: a spec may need its variables to declare the same again.
+    /// Saves the command that finishes a run, with its original options. The spec may need the same variables to
+    /// declare the same cluster.
     pub fn keep_command(&self, id: &str, command: &[u8]) -> Result<(), StateError> {
         write_private(&self.run_dir(id)?.join(COMMAND), command)
     }
 
-    /// The same, where it was kept.
+    /// Returns the saved command, if any.
     pub fn command(&self, id: &str) -> Option<Vec<u8>> {
         self.kept(id, COMMAND)
     }
@@ -175,7 +174,7 @@ impl State {
         (text.len() as u64 <= MOST_LOGS).then_some(text)
     }
 
-    /// Writes the report of a run into its folder.
+    /// Writes a run's report to its directory.
     pub fn keep_report(&self, id: &str, html: &str) -> Result<PathBuf, StateError> {
         let path = self.run_dir(id)?.join(REPORT);
         write_private(&path, html.as_bytes())?;
@@ -190,13 +189,13 @@ impl State {
         Ok(dir)
     }
 
-    /// Takes away the last line of each journal that was cut short by a crash, so that other programs can read it. Only
-    /// for who holds the lock: the line of a run that goes on may be about to be whole. Returns the runs' ids.
+    /// Removes the torn last line of each journal, so that other programs can read it, and returns the IDs of the
+    /// repaired runs. Requires the lock, because an active run may be about to complete its line.
     pub fn repair_journals(&self) -> Result<Vec<String>, StateError> {
         let mut repaired = Vec::new();
         for id in self.run_ids()? {
             let path = self.dir().join("runs").join(&id).join("journal.jsonl");
-            // What is no file at all has no line to lose; who reads the run is told.
+            // Skip anything that is not a regular file. Reading the run reports it.
             if path.is_file() && cut_torn_tail(&path)? {
                 repaired.push(id);
             }
@@ -205,8 +204,8 @@ impl State {
     }
 }
 
-/// Names of folders that could be ids, the newest first, for those who only offer them: nothing in them is read, nothing
-/// is made, and a folder that cannot be read has none.
+/// Returns the subdirectory names that could be IDs, newest first, for shell completion. Does not read or create them.
+/// An unreadable directory has none.
 pub fn ids_in(folder: &Path) -> Vec<String> {
     let entries = fs::read_dir(folder).into_iter().flatten().take(MOST_ENTRIES).flatten();
     let is_dir = |entry: &fs::DirEntry| entry.file_type().is_ok_and(|kind| kind.is_dir());
@@ -216,7 +215,7 @@ pub fn ids_in(folder: &Path) -> Vec<String> {
     ids
 }
 
-/// Ids sort by time; nothing else is a run, and no name leads out of the folder.
+/// Returns whether a name can be a run ID. This also rules out names that would escape the directory.
 fn is_id(name: &str) -> bool {
     !name.is_empty() && name.len() <= 64 && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-')
 }
@@ -224,15 +223,15 @@ fn is_id(name: &str) -> bool {
 fn read_plan<T: DeserializeOwned>(path: &Path) -> Result<T, String> {
     let mut text = Vec::new();
     if fs::metadata(path).is_ok_and(|found| !found.is_file()) {
-        return Err(format!("{}: it is no file", path.display()));
+        return Err(format!("{}: not a regular file", path.display()));
     }
     let file = fs::File::open(path).map_err(|error| format!("{}: {error}", path.display()))?;
     file.take(MOST_PLAN_BYTES).read_to_end(&mut text).map_err(|error| format!("{}: {error}", path.display()))?;
     serde_json::from_slice(&text)
-        .map_err(|error| format!("{}: not a plan that this quorate reads: {error}", path.display()))
+        .map_err(|error| format!("{}: not a plan that this version of quorate can read: {error}", path.display()))
 }
 
-/// Whether a file ends with a line break, or is empty, or is not there.
+/// Returns whether a file ends with a newline, is empty, or does not exist.
 pub(super) fn ends_whole(path: &Path) -> std::io::Result<bool> {
     let mut file = match fs::File::open(path) {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(true),
@@ -297,7 +296,7 @@ mod tests {
         fs::copy(dir.path().join("runs/r1/journal.jsonl"), dir.path().join("runs/r2/journal.jsonl")).unwrap();
         let error = state.run("r2").unwrap_err().to_string();
         assert!(error.contains("r2/journal.jsonl:1:") && error.contains("run r1"), "{error}");
-        // A journal that lost its beginning.
+        // A journal without its first line.
         let text = fs::read_to_string(dir.path().join("runs/r1/journal.jsonl")).unwrap();
         let second = text.lines().nth(1).unwrap().replace("\"seq\":2", "\"seq\":1");
         fs::write(dir.path().join("runs/r1/journal.jsonl"), second + "\n").unwrap();
@@ -338,7 +337,7 @@ mod tests {
         assert_eq!(fs::read(&path).unwrap(), whole);
         assert!(!state.run("r1").unwrap().journal.torn);
         assert!(state.repair_journals().unwrap().is_empty());
-        // A journal that is nothing but a torn line.
+        // A journal with only a torn line.
         fs::write(&path, b"{\"for").unwrap();
         assert_eq!(state.repair_journals().unwrap(), ["r1"]);
         assert_eq!(fs::read(&path).unwrap(), b"");

@@ -1,4 +1,5 @@
-//! Everything that released versions stored or printed still loads, whole. `tests/compat/record` made the fixtures.
+//! Checks that everything that released versions stored or printed still loads without loss. `tests/compat/record` made
+//! the fixtures.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -106,7 +107,7 @@ fn drift_baselines_and_the_digest_cache_load() {
     assert_whole(&json(&state.dir().join("seen-files.json")), &seen);
 }
 
-/// The marker of a rollback point has a private type: `observe::facts` tests it.
+/// The marker of a rollback point has a private type, so `observe::facts` tests it.
 #[test]
 fn marker_files_on_hosts_load() {
     assert_loads::<Replacement>(&fixture("host/rollback.replacing"));

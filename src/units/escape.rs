@@ -1,11 +1,10 @@
-//! Text from elsewhere made harmless: what would move the cursor, colour the terminal, or hide from the eye is shown
-//! as what it is.
+//! Escapes untrusted text for display, so that it cannot move the cursor, change colors or hide characters.
 //!
-//! Host names, log lines, etcd's answers, spec texts and file names all end up on somebody's terminal. A name with an
-//! escape code in it could clear the screen; one with a right-to-left override could make `3.2.32` read as something
-//! else. Nothing here shortens or drops text: every hidden character is written out as `\u{1b}`.
+//! Host names, log lines, etcd responses, spec text and file names all end up on a terminal. An escape code in a name
+//! could clear the screen, and a right-to-left override could make `3.2.32` read as a different version. Nothing here
+//! truncates or drops text: every hidden character is written as an escape such as `\u{1b}`.
 
-/// Whether a character is invisible, moves others about, or speaks to the terminal.
+/// Returns whether a character is invisible, reorders other characters, or controls the terminal.
 #[must_use]
 pub fn is_hidden(c: char) -> bool {
     c.is_control()
@@ -29,7 +28,7 @@ pub fn is_hidden(c: char) -> bool {
         )
 }
 
-/// One line of text: line breaks and tabs, too, are written out.
+/// Escapes text for a single line. Line breaks and tabs are escaped too.
 #[must_use]
 pub fn escape(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
@@ -39,7 +38,7 @@ pub fn escape(text: &str) -> String {
     out
 }
 
-/// Text of several lines: its line breaks stay (CR LF becomes one), tabs become four spaces, the rest is as [`escape`].
+/// Like [`escape`], but for multi-line text: line breaks are kept (CRLF becomes LF), and tabs become four spaces.
 #[must_use]
 pub fn escape_lines(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
@@ -55,9 +54,9 @@ pub fn escape_lines(text: &str) -> String {
     out
 }
 
-/// JSON text that is safe on a terminal as well: hidden characters inside its strings become `\uXXXX`.
+/// Makes JSON safe for a terminal by escaping hidden characters inside its strings as `\uXXXX`.
 ///
-/// `json` must be JSON: outside strings it holds no hidden character but line breaks, which stay.
+/// `json` must be valid JSON whose only hidden characters outside strings are newlines, which are kept.
 #[must_use]
 pub fn escape_json(json: &str) -> String {
     use std::fmt::Write as _;

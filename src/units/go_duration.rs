@@ -1,12 +1,12 @@
-//! Spans of time as etcd's options have them.
+//! Durations in the format of etcd's options.
 
 use std::fmt;
 
-/// A span as Go's `time.ParseDuration` reads it (`1h30m`, `1.5s`), in nanoseconds.
+/// A duration in the format of Go's `time.ParseDuration` (`1h30m`, `1.5s`), stored in nanoseconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct GoDuration(pub i64);
 
-/// With their nanoseconds, the largest first.
+/// The units and their lengths in nanoseconds, largest first.
 const UNITS: [(&str, i64); 8] = [
     ("h", 3_600_000_000_000),
     ("m", 60_000_000_000),
@@ -19,7 +19,8 @@ const UNITS: [(&str, i64); 8] = [
 ];
 
 impl GoDuration {
-    /// `None` for what Go refuses: a number without its unit, days, more than 292 years.
+    /// Parses a duration. Returns `None` for input that Go rejects: a number without a unit, days, or more than 292
+    /// years.
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
         let mut rest = text.strip_prefix(['+', '-']).unwrap_or(text);
@@ -48,7 +49,7 @@ fn times(number: &str, each: i64) -> Option<i64> {
     }
 }
 
-/// In the largest unit that makes a whole number of it.
+/// Uses the largest unit that gives a whole number.
 impl fmt::Display for GoDuration {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match UNITS.iter().find(|(_, each)| self.0 != 0 && self.0 % each == 0) {

@@ -1,4 +1,4 @@
-//! Numbers that etcd gives to things, and digests. Ids are shown in hexadecimal without leading zeros, as etcd does.
+//! etcd's IDs and counters, and digests. As in etcd, IDs are shown in hexadecimal without leading zeros.
 
 use std::fmt;
 use std::str::FromStr;
@@ -43,11 +43,11 @@ macro_rules! hex_id {
 }
 
 hex_id! {
-    /// A member's id, given when it is added and kept for its life.
+    /// A member ID. It is assigned when the member is added and never changes.
     MemberId
 }
 hex_id! {
-    /// A cluster's id: two members with different ones never talk.
+    /// A cluster ID. Members with different cluster IDs do not communicate.
     ClusterId
 }
 
@@ -67,7 +67,7 @@ macro_rules! counter {
 }
 
 counter! {
-    /// A revision of the v3 key space: moves by one with each transaction that changes keys.
+    /// A revision of the v3 key space. It increases by one with each transaction that changes keys.
     Revision
 }
 counter! {
@@ -75,7 +75,7 @@ counter! {
     RaftIndex
 }
 impl RaftIndex {
-    /// Where a raft snapshot reaches, by the name of its file: `TERM-INDEX.snap`, in hexadecimal.
+    /// Parses the last index of a raft snapshot from its file name, `TERM-INDEX.snap` in hexadecimal.
     #[must_use]
     pub fn of_snap_file(name: &str) -> Option<Self> {
         let (_, index) = name.strip_suffix(".snap")?.split_once('-')?;
@@ -84,7 +84,7 @@ impl RaftIndex {
 }
 
 counter! {
-    /// A raft term: moves with each election.
+    /// A raft term. It increases with each election.
     RaftTerm
 }
 
@@ -94,14 +94,14 @@ counter! {
 pub struct Sha256(pub [u8; 32]);
 
 impl Sha256 {
-    /// The digest of some bytes.
+    /// Computes the digest of `bytes`.
     #[must_use]
     pub fn of(bytes: &[u8]) -> Self {
         use sha2::Digest as _;
         Self(sha2::Sha256::digest(bytes).into())
     }
 
-    /// The first eight hexadecimal digits, for people.
+    /// Returns the first eight hexadecimal digits, for display.
     #[must_use]
     pub fn short(&self) -> String {
         hex::encode(&self.0[..4])

@@ -1,9 +1,9 @@
-//! Units: the words every other room uses.
+//! Value types shared by all other modules.
 //!
-//! Versions, member ids, revisions, raft indexes, sizes, digests, names. Each is a type of its own, so that a
-//! revision cannot be taken for a raft index and a name from a spec cannot be taken for a path. Values come in as
-//! text or numbers and are checked here, once; what is out of range never gets further. This room does no I/O and
-//! knows nothing of etcd's rules: those are data in `modules/etcd`.
+//! Versions, member IDs, revisions, raft indexes, sizes, digests and names each have their own type, so that a revision
+//! cannot be confused with a raft index, or a name with a path. Values are validated once, when they are constructed
+//! from text or numbers. This module does no I/O and knows nothing about etcd's rules, which are data in
+//! `modules/etcd`.
 
 mod advice;
 pub(crate) mod escape;

@@ -1,25 +1,25 @@
-//! Names that people choose. They become arguments, file names and lines on a terminal, so what is allowed is narrow.
+//! User-chosen names. Validation is strict because they are used in arguments, file names and terminal output.
 
 use std::fmt;
 use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-/// Longest name that is accepted, in characters: hosts have long ones, and names of files are made of it.
+/// The maximum name length in characters. It allows long host names but must still fit in a file name.
 const LONGEST_NAME: usize = 200;
 
-/// Why a text is not a name.
+/// The reason that a name is invalid.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NameError {
     #[error("a name cannot be empty")]
     Empty,
-    #[error("a name has at most {LONGEST_NAME} characters; this one has {0}")]
+    #[error("a name can have at most {LONGEST_NAME} characters, but this one has {0}")]
     TooLong(usize),
-    #[error("a name starts with a letter or a digit, not with {0:?}")]
+    #[error("a name must start with a letter or digit, not {0:?}")]
     Start(char),
-    #[error("a name is made of letters, digits, '-', '_' and '.' (ASCII only); {0:?} is none of them")]
+    #[error("a name may contain only ASCII letters, digits, '-', '_' and '.', not {0:?}")]
     Character(char),
-    #[error("a name cannot hold \"..\"")]
+    #[error("a name cannot contain \"..\"")]
     DotDot,
 }
 
@@ -88,7 +88,7 @@ macro_rules! name {
 }
 
 name! {
-    /// A member's name in the spec: the one that etcd knows it by (`--name`), unless the member block says otherwise.
+    /// A member's name in the spec. It is also the member's etcd name (`--name`), unless the member block overrides it.
     MemberName
 }
 name! {

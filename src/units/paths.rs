@@ -1,8 +1,8 @@
-//! Paths: those on hosts, which are texts here, and file extensions.
+//! Helpers for host paths, which are plain strings, and for file extensions.
 
 use std::path::Path;
 
-/// A path without trailing slashes, from the folder it starts at.
+/// Resolves `path` against `base` and removes trailing slashes.
 #[must_use]
 pub fn absolute(path: &str, base: &str) -> String {
     let path = match path.starts_with('/') {
@@ -15,13 +15,13 @@ pub fn absolute(path: &str, base: &str) -> String {
     }
 }
 
-/// Whether a path lies within a folder, by their names alone.
+/// Returns whether `path` is inside a directory, comparing only the text of the paths.
 #[must_use]
 pub fn is_below(path: &str, folder: &str) -> bool {
     path.strip_prefix(folder).is_some_and(|rest| rest.starts_with('/'))
 }
 
-/// Whether a file name has this extension, in upper or lower case.
+/// Returns whether a file name has this extension, ignoring case.
 pub(crate) fn has_extension(path: &Path, wanted: &str) -> bool {
     path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case(wanted))
 }

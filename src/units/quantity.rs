@@ -1,17 +1,17 @@
 //! A decimal number with a unit, such as `1.5GB` or `10 s`.
 
-/// More digits than this could overflow when they are multiplied by a unit.
+/// More digits than this could overflow when multiplied by a unit.
 const MAX_DIGITS: usize = 24;
 
 pub(super) struct Quantity<'t> {
     numerator: u128,
     denominator: u128,
-    /// Empty if the number has none.
+    /// Empty if the number has no unit.
     pub unit: &'t str,
 }
 
 impl<'t> Quantity<'t> {
-    /// Parses the quantity at the start of a text. Returns it and the rest of the text, without leading spaces.
+    /// Parses the quantity at the start of `text`. Returns it and the remaining text, without leading spaces.
     pub fn parse(text: &'t str) -> Option<(Self, &'t str)> {
         let split = |text: &'t str, belongs: fn(char) -> bool| {
             let (taken, rest) = text.split_at(text.find(|c| !belongs(c)).unwrap_or(text.len()));
@@ -24,7 +24,7 @@ impl<'t> Quantity<'t> {
         Some((Self { numerator, denominator: 10_u128.pow(fraction.len() as u32), unit }, rest))
     }
 
-    /// The number times the size of its unit, rounded down.
+    /// Multiplies the number by the size of its unit, rounding down.
     pub fn times(&self, unit: u64) -> Option<u64> {
         u64::try_from(self.numerator.checked_mul(unit.into())? / self.denominator).ok()
     }

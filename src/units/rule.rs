@@ -1,17 +1,17 @@
-//! A rule under a name that stays. Which rules there are, each room says itself: those that errors name with [`rules!`].
+//! Rules with stable names. Each module defines its own rules, using [`rules!`] for those that errors refer to.
 
 use serde::Serialize;
 
-/// A rule or a gate. `quorate explain NAME` shows it.
+/// A rule or gate, as shown by `quorate explain NAME`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Rule {
     pub name: &'static str,
     pub kind: RuleKind,
-    /// What holds, or what a warning says.
+    /// What the rule requires, or what the warning means.
     pub what: &'static str,
     pub why: &'static str,
-    /// What to do; empty where there is nothing.
+    /// How to fix a violation. Empty if no action is needed.
     #[serde(skip_serializing_if = "str::is_empty")]
     pub fix: &'static str,
 }
@@ -20,27 +20,27 @@ pub struct Rule {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum RuleKind {
-    /// Of a plan: it refuses, warns, or is passed.
+    /// A plan check, which passes, warns or refuses.
     Check,
-    /// Of a run: it is waited for, within a bound.
+    /// A condition that a run waits for, up to a timeout.
     Gate,
-    /// Of `drift` and `status` alone.
+    /// A check used only by `drift` and `status`.
     Drift,
-    /// Of a spec and what is given to its variables.
+    /// A rule for a spec and its variable values.
     Spec,
-    /// Of a command that could not do what was asked.
+    /// An error from a command that failed.
     Command,
 }
 
-/// What a rule says to do, as errors say it: one line of a list, not a sentence.
+/// Converts a rule's fix to the style of an error hint: lowercase first letter and no final period.
 #[must_use]
 pub fn as_advice(fix: &str) -> String {
     let mut letters = fix.trim_end_matches('.').chars();
     letters.next().map(|first| first.to_lowercase().chain(letters).collect()).unwrap_or_default()
 }
 
-/// An enum of rules, and what is said of each, in one place: none can be without words. Gives the enum, its `name()`, and
-/// `RULES`, what `explain` says of each.
+/// Defines an enum of rules together with their descriptions, so that every rule has one. Generates the enum, its
+/// `name()`, and the `RULES` table that `explain` uses.
 macro_rules! rules {
     (
         $(#[$doc:meta])* $list:ident of $kind:expr;
@@ -53,11 +53,11 @@ macro_rules! rules {
         }
 
         impl $list {
-            /// All of them, in the order of [`RULES`].
+            /// All rules, in the order of [`RULES`].
             #[cfg(test)]
             pub const ALL: &[Self] = &[$(Self::$variant,)+];
 
-            /// The name that stays, for `quorate explain`.
+            /// Returns the stable name, as accepted by `quorate explain`.
             #[must_use]
             pub const fn name(self) -> &'static str {
                 match self {
@@ -65,7 +65,7 @@ macro_rules! rules {
                 }
             }
 
-            /// What to do, as an error says it that has nothing of its own to say of it.
+            /// Returns the default hint, for errors that have no hint of their own.
             #[must_use]
             pub fn advice(self) -> String {
                 let fix = match self {
@@ -81,7 +81,7 @@ macro_rules! rules {
             }
         }
 
-        /// What `explain` says of each.
+        /// The description of each rule, for `explain`.
         pub const RULES: &[$crate::units::Rule] = &[
             $($crate::units::Rule { name: $name, kind: $kind, what: $what, why: $why, fix: $fix },)+
         ];

@@ -1,21 +1,22 @@
-//! Secrets among what hosts say. etcd writes its arguments and variables into its log, also those that it does not know.
+//! Redacts secrets from host output. etcd logs its arguments and environment variables, including those that it does
+//! not recognize.
 
 use std::borrow::Cow;
 use std::sync::LazyLock;
 
 use regex::Regex;
 
-/// What stands in the place of a secret.
+/// The placeholder for a secret.
 pub const HIDDEN: &str = "(hidden)";
 
-/// Names of variables and options whose values are nobody's business.
+/// Returns whether the name of a variable or option suggests a secret value.
 #[must_use]
 pub fn is_secret(name: &str) -> bool {
     let name = name.to_ascii_lowercase();
     name.contains("password") || name.contains("secret")
 }
 
-/// A text without the values of such names, and without the passwords of URLs.
+/// Redacts the values of secret variables and options, and the passwords in URLs.
 #[must_use]
 pub fn without_secrets(text: &str) -> Cow<'_, str> {
     static SECRET: LazyLock<Regex> = LazyLock::new(|| {
@@ -23,7 +24,7 @@ pub fn without_secrets(text: &str) -> Cow<'_, str> {
         let in_json = format!(r#"(?<json>"{name}(?:=|":"|","variable-value":")|"-{name}",")(?:[^"\\\n]|\\.)*"#);
         let to_the_end = format!("(?<plain>{name}=).*");
         let in_url = r#"(?<url>://[^/@: "]*:)[^/ "]*(?<at>@)"#;
-        // A constant: the tests compile it.
+        // The pattern is constant, and the tests compile it.
         Regex::new(&format!("{in_json}|{to_the_end}|{in_url}")).expect("a valid pattern")
     });
     if is_secret(text) || (text.contains('@') && text.contains("://")) {

@@ -1,6 +1,6 @@
-//! Commands that a person is told to run.
+//! Shell quoting for the commands that are suggested to the user.
 
-/// In quotes where a shell would take it for anything but one word.
+/// Quotes `text` unless a shell would already treat it as one literal word.
 #[must_use]
 pub fn shell_word(text: &str) -> String {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_./=+:,@".contains(c);
@@ -10,7 +10,7 @@ pub fn shell_word(text: &str) -> String {
     format!("'{}'", text.replace('\'', "'\\''"))
 }
 
-/// A command of these words, for a shell.
+/// Quotes `words` and joins them into a shell command.
 #[must_use]
 pub fn shell_words(words: &[String]) -> String {
     words.iter().map(|word| shell_word(word)).collect::<Vec<_>>().join(" ")

@@ -1,4 +1,4 @@
-//! Sizes in bytes and spans of time, read as people write them and shown so again.
+//! Parses and formats byte sizes and durations in human-readable form.
 
 use std::fmt;
 use std::str::FromStr;
@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::quantity::Quantity;
 
-/// A number of bytes. Shown in binary steps (KB = 1,024 bytes), as etcd and `df -h` do.
+/// A number of bytes. It is shown in binary units (KB = 1,024 bytes), as in etcd and `df -h`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Bytes(pub u64);
@@ -51,19 +51,20 @@ impl fmt::Display for Bytes {
     }
 }
 
-/// A span of time as a spec writes it: `500ms`, `10s`, `2m`, `1h30m`, `1.5h`, `5 min`. Never negative, at most a week.
+/// A duration in spec syntax: `500ms`, `10s`, `2m`, `1h30m`, `1.5h`, `5 min`. It is never negative and at most one
+/// week.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct Span(Duration);
 
-/// The longest span that makes sense for a wait on an etcd cluster.
+/// The longest duration that makes sense for a wait on an etcd cluster.
 const LONGEST_SPAN: Duration = Duration::from_secs(7 * 24 * 3600);
 
-/// Why a text is not a span of time.
+/// The reason that a duration is invalid.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum SpanError {
     #[error(
-        "\"{0}\" is not a span of time: write a number and a unit, such as \"500ms\", \"10s\", \"2m\" or \"1h30m\""
+        "\"{0}\" is not a valid duration: use a number and a unit, such as \"500ms\", \"10s\", \"2m\" or \"1h30m\""
     )]
     NotASpan(String),
     #[error("\"{0}\" is longer than a week")]
@@ -92,7 +93,7 @@ impl Span {
     }
 }
 
-/// In whole milliseconds, and a week at most: what a span is written as is what it is.
+/// Truncates to whole milliseconds and caps at one week, so that the value round-trips through its text form.
 impl From<Duration> for Span {
     fn from(duration: Duration) -> Self {
         let whole = Duration::from_millis(u64::try_from(duration.as_millis()).unwrap_or(u64::MAX));
@@ -112,7 +113,7 @@ impl FromStr for Span {
     }
 }
 
-/// Why a text is no time.
+/// The reason that a duration or age could not be parsed.
 enum Unread {
     NotASpan(String),
     TooLong(String),
@@ -142,7 +143,7 @@ fn read_time(text: &str) -> Result<Duration, Unread> {
         };
         let too_long = || Unread::TooLong(text.to_owned());
         let part = quantity.times(unit).ok_or_else(too_long)?;
-        // Less than a millisecond would silently become no time at all.
+        // Reject a part shorter than a millisecond, which would silently become zero.
         if unit >= last_unit || (part == 0 && !quantity.is_zero()) {
             return Err(wrong());
         }
@@ -152,18 +153,18 @@ fn read_time(text: &str) -> Result<Duration, Unread> {
     Ok(Duration::from_millis(total))
 }
 
-/// How old something may be, or how long it still has to last: written as a span of time, `30d`, and longer than one may
-/// be. At most ten years.
+/// A maximum age or a minimum remaining lifetime. It is written like a [`Span`], such as `30d`, but can be up to ten
+/// years.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Age(Duration);
 
-/// The longest age that a bound may have.
+/// The maximum age.
 const LONGEST_AGE: Duration = Duration::from_secs(3650 * 24 * 3600);
 
-/// Why a text is not an age.
+/// The reason that an age is invalid.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum AgeError {
-    #[error("\"{0}\" is not an age: write a number and a unit, such as \"30d\", \"26h\" or \"1d12h\"")]
+    #[error("\"{0}\" is not a valid age: use a number and a unit, such as \"30d\", \"26h\" or \"1d12h\"")]
     NotAnAge(String),
     #[error("\"{0}\" is longer than ten years")]
     TooLong(String),

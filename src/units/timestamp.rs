@@ -1,6 +1,6 @@
-//! RFC 3339 timestamps, as they are shown.
+//! Formats RFC 3339 timestamps for display.
 
-/// A moment without parts of a second: `2026-01-02T03:04:05Z` of `2026-01-02T03:04:05.678Z`.
+/// Removes fractional seconds: `2026-01-02T03:04:05.678Z` becomes `2026-01-02T03:04:05Z`.
 pub fn whole_second(moment: &str) -> String {
     let parts = moment.strip_suffix('Z').and_then(|moment| moment.split_once('.'));
     match parts {

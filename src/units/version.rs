@@ -1,4 +1,4 @@
-//! etcd versions, as upstream writes them: `MAJOR.MINOR.PATCH`, and the minor that a cluster version is.
+//! etcd versions: `MAJOR.MINOR.PATCH` for a release, and `MAJOR.MINOR` for a cluster version.
 
 use std::cmp::Ordering;
 use std::fmt;
@@ -6,17 +6,17 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-/// A release of etcd, such as `3.2.32`. Pre-releases are read and kept, so that they can be named in a refusal.
+/// An etcd release, such as `3.2.32`. Pre-release suffixes are kept so that errors can name them.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct Version {
     minor: Minor,
     patch: u32,
-    /// Empty for a release.
+    /// The pre-release suffix. Empty for a final release.
     pre: String,
 }
 
-/// A minor line such as `3.2`: what a cluster version is, and what a rung of the ladder leads to.
+/// A minor version such as `3.2`. Cluster versions and the targets of rungs are minor versions.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct Minor {
@@ -24,20 +24,20 @@ pub struct Minor {
     minor: u16,
 }
 
-/// Why a text is not a version. Each case has its own message, because each has its own fix.
+/// The reason that a version is invalid. Each case has its own message because each has a different fix.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum VersionError {
-    #[error("\"{seen}\" names a minor line, not a release: write all three numbers, as its latest patch has them")]
+    #[error("\"{seen}\" is a minor version, not a release: specify all three numbers, using its latest patch release")]
     MinorOnly { seen: String },
-    #[error("\"{seen}\" starts with a v: write \"{rest}\"")]
+    #[error("\"{seen}\" must not start with a v: use \"{rest}\"")]
     LeadingV { seen: String, rest: String },
-    #[error("\"{seen}\" is not a fixed version: a plan must say exactly what it installs, such as \"3.5.33\"")]
+    #[error("\"{seen}\" is not an exact version: specify the release to install, such as \"3.5.33\"")]
     Symbolic { seen: String },
-    #[error("\"{seen}\" has a leading zero in a number")]
+    #[error("\"{seen}\" contains a number with a leading zero")]
     LeadingZero { seen: String },
-    #[error("\"{seen}\" has more than three numbers: etcd's versions are MAJOR.MINOR.PATCH")]
+    #[error("\"{seen}\" has more than three numbers: expected MAJOR.MINOR.PATCH")]
     TooManyParts { seen: String },
-    #[error("\"{seen}\" is not a version: etcd's versions are MAJOR.MINOR.PATCH, such as \"3.5.33\"")]
+    #[error("\"{seen}\" is not a valid version: expected MAJOR.MINOR.PATCH, such as \"3.5.33\"")]
     NotAVersion { seen: String },
 }
 
@@ -57,7 +57,7 @@ impl Version {
         self.patch
     }
 
-    /// `rc.1` of `3.2.0-rc.1`; `None` for a release.
+    /// Returns the pre-release suffix, such as `rc.1` for `3.2.0-rc.1`, or `None` for a final release.
     #[must_use]
     pub fn pre_release(&self) -> Option<&str> {
         (!self.pre.is_empty()).then_some(self.pre.as_str())
@@ -81,14 +81,14 @@ impl Minor {
     }
 }
 
-/// A part of a pre-release between its dots, in the order that semver.org gives them: numbers by size, before words.
+/// One dot-separated part of a pre-release suffix, in semver order: numbers compare by value and sort before words.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum PrePart<'a> {
     Number(u64),
     Word(&'a str),
 }
 
-/// A pre-release comes before the release that it leads to.
+/// A pre-release sorts before its final release.
 impl Ord for Version {
     fn cmp(&self, other: &Self) -> Ordering {
         let part = |part| str::parse(part).map_or(PrePart::Word(part), PrePart::Number);
@@ -114,7 +114,7 @@ impl FromStr for Version {
         if let Some(rest) = text.strip_prefix(['v', 'V'])
             && rest.starts_with(|c: char| c.is_ascii_digit())
         {
-            // What would be wrong with the rest as well is said at once.
+            // Report any error in the rest first, so that the suggested version is valid.
             let rest: Self = rest.parse()?;
             return Err(VersionError::LeadingV { seen: seen(), rest: rest.to_string() });
         }
@@ -125,7 +125,7 @@ impl FromStr for Version {
             Some((numbers, pre)) => (numbers, Some(pre)),
             None => (text, None),
         };
-        // "2.1.2+git" is what a development build of etcd calls itself; the build part does not order versions.
+        // Development builds of etcd report versions such as "2.1.2+git". The build suffix does not affect ordering.
         let (numbers, build) = match numbers.split_once('+') {
             Some((numbers, build)) => (numbers, Some(build)),
             None => (numbers, None),
@@ -164,7 +164,7 @@ impl FromStr for Version {
 impl FromStr for Minor {
     type Err = VersionError;
 
-    /// Reads `3.2`, and also the `3.2.0` that etcd answers as its cluster version.
+    /// Parses `3.2`, and also `3.2.0`, which is how etcd reports its cluster version.
     fn from_str(text: &str) -> Result<Self, VersionError> {
         match format!("{text}.0").parse::<Version>() {
             Ok(version) => Ok(version.minor),
@@ -252,6 +252,6 @@ mod tests {
         let ascending =
             ["3.7.1", "3.8.0-alpha.0", "3.8.0-alpha.2", "3.8.0-alpha.10", "3.8.0-rc.0", "3.8.0", "3.8.1-rc.0"];
         let versions: Vec<Version> = ascending.iter().map(|text| text.parse().unwrap()).collect();
-        assert!(versions.windows(2).all(|pair| pair[0] < pair[1]), "a pre-release comes before its release");
+        assert!(versions.windows(2).all(|pair| pair[0] < pair[1]), "a pre-release must sort before its final release");
     }
 }

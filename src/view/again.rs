@@ -1,38 +1,39 @@
-//! Commands in advice, with the options that were given: without them the spec is not found, or declares another version.
+//! Adds the user's options to suggested commands. Without them, the spec might not be found, or might declare a
+//! different version.
 
 use crate::units::escape::escape;
 use crate::units::{Version, shell_words};
 use crate::view::suggested::{self, Needs, Part, SuggestedCommand};
 use crate::view::terminal::page::{Page, Tone};
 
-/// A command to be typed next.
+/// A suggested command.
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Again {
     pub words: Vec<String>,
-    /// Options to be given as they were, without their values: these are not shown, or not there a second time.
+    /// Options that the user must repeat. Their values are sensitive or came from a pipe, so they are not shown.
     pub untold: Vec<String>,
 }
 
 impl Again {
-    /// As a shell takes it.
+    /// Returns the command, quoted for a shell.
     #[must_use]
     pub fn command(&self) -> String {
         shell_words(&self.words)
     }
 
-    /// For the middle of a sentence.
+    /// Returns the command in backticks, for use inside a sentence.
     #[must_use]
     pub fn in_words(&self) -> String {
         format!("`{}`{}", self.command(), self.rest())
     }
 
-    /// The program with its `-chdir`, and the command with all that follows it.
+    /// Splits the words into the program with its `-chdir`, and the command with its arguments.
     fn parts(&self) -> (&[String], &[String]) {
         let name = self.words.iter().position(|word| !word.starts_with('-') && word != "quorate");
         self.words.split_at(name.unwrap_or(self.words.len()))
     }
 
-    /// The options that say what the spec declares.
+    /// Returns the variable and cluster options.
     fn of_the_spec(&self) -> Vec<String> {
         let (mut options, mut rest) = (Vec::new(), self.parts().1.iter());
         while let Some(word) = rest.next() {
@@ -45,13 +46,13 @@ impl Again {
         options
     }
 
-    /// Another command on the same spec: what is given to this one alone is left out.
+    /// Returns a different command for the same spec, without the options specific to this one.
     #[must_use]
     pub fn as_command(&self, name: &str) -> Self {
         Self { words: [self.parts().0, &[name.to_owned()], &self.of_the_spec()].concat(), untold: self.untold.clone() }
     }
 
-    /// The same for a spec that declares another version: a variable that was given the one is given the other.
+    /// Replaces the declared version with the wanted one in the `-var` values.
     #[must_use]
     pub fn declaring(mut self, declared: &Version, wanted: &Version) -> Self {
         let (declared, wanted) = (format!("={declared}"), format!("={wanted}"));
@@ -66,7 +67,7 @@ impl Again {
         self
     }
 
-    /// Advice whose commands, which stand in backticks, are given what this one was. What they have already stays.
+    /// Adds this command's options to the backticked commands in a hint. Their existing options are kept.
     #[must_use]
     pub fn told_in(&self, advice: &str) -> String {
         let mut parts = suggested::parts(advice).into_iter().peekable();
@@ -103,12 +104,12 @@ impl Again {
         format!("`{}`{}", format!("{here} {}", shell_words(&self.of_the_spec())).trim_end(), self.rest())
     }
 
-    /// What is not among the words, in brackets.
+    /// Returns a parenthetical note about the options that are not shown.
     #[must_use]
     pub fn rest(&self) -> String {
         match self.untold.as_slice() {
             [] => String::new(),
-            options => format!(" (and {} as given: what may be secret is not repeated)", options.join(", ")),
+            options => format!(" (and {} as before; possible secrets are not shown)", options.join(", ")),
         }
     }
 
@@ -160,8 +161,9 @@ mod tests {
         let again = Again { words, untold: vec!["-var token".to_owned()] };
         assert_eq!(
             again.told_in("then `quorate apply` again; `quorate plan` shows what is left"),
-            "then `quorate apply -var release=3.2.32` (and -var token as given: what may be secret is not repeated) again; \
-             `quorate plan -var release=3.2.32` (and -var token as given: what may be secret is not repeated) shows what is left"
+            "then `quorate apply -var release=3.2.32` (and -var token as before; possible secrets are not shown) \
+             again; `quorate plan -var release=3.2.32` (and -var token as before; possible secrets are not shown) \
+             shows what is left"
         );
         let words = ["quorate", "restore", "b1", "-var", "x=y"].map(str::to_owned).to_vec();
         let again = Again { words, untold: Vec::new() };

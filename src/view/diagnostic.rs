@@ -1,4 +1,5 @@
-//! Errors in a spec: which rule, file, line, column, snippet, what to do; all at once. Where miette says code, it is the rule.
+//! Renders all spec diagnostics at once, each with its rule, location, snippet and hint. Miette's "code" holds the
+//! rule.
 
 use std::fmt::Write as _;
 
@@ -11,9 +12,9 @@ use crate::view::plans::refusal::more_about;
 use crate::view::terminal::page::{Color, NARROWEST, Style, Tone, WIDEST, paint};
 use crate::view::terminal::words::count;
 
-/// All reports, and how many there are.
+/// Renders all reports, followed by a count.
 ///
-/// The reports quote files, so they are laid out without colour, escaped as a whole, and coloured line by line after.
+/// The reports quote files, so they are rendered without color, escaped as a whole, and then colored line by line.
 #[must_use]
 pub fn diagnostics_text<'a>(diagnostics: impl IntoIterator<Item = &'a dyn Diagnostic>, style: Style) -> String {
     let handler = GraphicalReportHandler::new_themed(GraphicalTheme::unicode_nocolor())
@@ -51,11 +52,11 @@ fn severity(diagnostic: &dyn Diagnostic) -> Severity {
     diagnostic.severity().unwrap_or(Severity::Error)
 }
 
-/// The first line is the rule, where there is one.
+/// Colors a report. Its first line is the rule, if it has one.
 fn colored(report: &str, rule: Option<&str>, color: Color) -> String {
     let mut out = String::with_capacity(report.len());
     for (number, line) in report.lines().enumerate() {
-        // What other errors call it.
+        // Use the same hint prefix as other errors.
         let help = line.strip_prefix("  help: ");
         let line = help.map_or_else(|| line.to_owned(), |help| format!("    do: {help}"));
         let start = line.trim_start();
@@ -74,7 +75,7 @@ fn colored(report: &str, rule: Option<&str>, color: Color) -> String {
     out
 }
 
-/// The same for programs, in the shape of `terraform validate -json`.
+/// Renders the diagnostics as JSON, in the shape of `terraform validate -json`.
 #[must_use]
 pub fn diagnostics_json<'a>(diagnostics: impl IntoIterator<Item = &'a dyn Diagnostic>) -> Value {
     let diagnostics: Vec<&dyn Diagnostic> = diagnostics.into_iter().collect();
@@ -102,7 +103,7 @@ fn one_json(diagnostic: &dyn Diagnostic) -> DiagnosticEntry {
     }
 }
 
-/// Where each label points: lines and columns from 1.
+/// Returns each label's location, with 1-based lines and columns.
 fn labels(diagnostic: &dyn Diagnostic) -> Vec<Label> {
     let Some(labels) = diagnostic.labels() else { return Vec::new() };
     let place = |label: miette::LabeledSpan| {

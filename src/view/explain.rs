@@ -1,4 +1,4 @@
-//! What a name stands for: a rule, a gate, a fact of etcd, an option, a rung.
+//! Renders the explanation of a rule, gate, etcd fact, option or rung.
 
 use serde::Serialize;
 use serde_json::Value;
@@ -14,18 +14,18 @@ use crate::{session, spec, watch};
 
 const LABEL: usize = 10;
 
-/// One name.
+/// The thing that a name refers to.
 #[derive(Debug, Clone, Copy, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum Explained<'a> {
     Rule(&'static Rule),
     Fact(&'a Explanation<'a>),
-    /// A rung is all that is known of the step.
+    /// A rung, with everything known about that step.
     Rung(&'a Rung),
 }
 
-/// Those of plans, of looks, of specs, and of commands.
+/// Returns the rules of plans, drift checks, specs and commands.
 pub fn all_rules() -> impl Iterator<Item = &'static Rule> {
     rules::RULES.iter().chain(drift::RULES).chain(spec::RULES).chain(session::RULES).chain(watch::RULES)
 }
@@ -36,11 +36,11 @@ pub fn explain_text(explained: Explained<'_>, style: Style) -> String {
     match explained {
         Explained::Rule(rule) => {
             let kind = match rule.kind {
-                RuleKind::Check => "a rule that plans are held to",
-                RuleKind::Gate => "a gate: waited for during a run, within a bound",
-                RuleKind::Drift => "a rule that clusters are held to by drift and status",
-                RuleKind::Spec => "a rule that specs, and values of their variables, are held to",
-                RuleKind::Command => "a rule that commands are held to",
+                RuleKind::Check => "a rule checked when planning",
+                RuleKind::Gate => "a gate that a run waits for, with a timeout",
+                RuleKind::Drift => "a rule checked by drift and status",
+                RuleKind::Spec => "a rule for specs and their variable values",
+                RuleKind::Command => "a rule for commands",
             };
             head(&mut page, rule.name, kind);
             row(&mut page, "what", rule.what);
@@ -48,7 +48,7 @@ pub fn explain_text(explained: Explained<'_>, style: Style) -> String {
             row(&mut page, "do", rule.fix);
             if let Some(grounds) = grounds(rule) {
                 row(&mut page, "versions", grounds.versions);
-                let own = "quorate's own caution: no page of etcd asks for it".to_owned();
+                let own = "quorate's own precaution, not required by the etcd documentation".to_owned();
                 row(&mut page, "source", &if grounds.sources.is_empty() { own } else { grounds.sources.join("; ") });
             }
         }
@@ -70,7 +70,7 @@ pub fn explain_text(explained: Explained<'_>, style: Style) -> String {
     page.finish()
 }
 
-/// What a rule about clusters rests on; those about specs and commands are of quorate alone.
+/// Returns the sources of a rule about clusters. Rules about specs and commands are quorate's own, and have none.
 fn grounds(rule: &Rule) -> Option<Grounds> {
     matches!(rule.kind, RuleKind::Check | RuleKind::Gate | RuleKind::Drift).then(|| grounds::of(rule.name))
 }
@@ -85,7 +85,7 @@ pub fn explain_json(explained: Explained<'_>) -> Value {
     Output::Explanation { name, is: explained, grounds }.to_value()
 }
 
-/// Every name that can be asked for, each with what it is.
+/// Lists every name that can be explained, with its description.
 #[must_use]
 pub fn names_text(knowledge: &Knowledge, style: Style) -> String {
     let mut page = Page::new(style);
@@ -106,7 +106,7 @@ fn all_names(knowledge: &Knowledge) -> Vec<(&str, &str)> {
     let rules = all_rules().map(|rule| (rule.name, rule.what));
     let facts = knowledge.names().into_iter().map(|name| {
         let found = knowledge.explain(name);
-        (name, found.and_then(|found| found.fact).map_or("an option of etcd", |fact| fact.what.as_str()))
+        (name, found.and_then(|found| found.fact).map_or("an etcd option", |fact| fact.what.as_str()))
     });
     rules.chain(facts).collect()
 }
@@ -117,23 +117,23 @@ fn name_of<'a>(found: &Explanation<'a>) -> &'a str {
 
 fn kind(kind: FactKind) -> &'static str {
     match kind {
-        FactKind::Rung => "a rung: the step from one minor to the next",
-        FactKind::Requirement => "a requirement: it holds before the first member is stopped",
-        FactKind::Hazard => "a hazard: something in the data or the cluster that ends members",
-        FactKind::Change => "a change that comes without a word",
-        FactKind::Advisory => "an advisory for those who use the cluster",
-        FactKind::Proof => "a proof that a rung is done",
-        FactKind::Rollback => "the way back from a rung",
-        FactKind::Downgrade => "the way down that etcd itself has",
-        FactKind::Defect => "a defect of releases",
-        FactKind::Feature => "what some versions can",
+        FactKind::Rung => "a rung (the step from one minor version to the next)",
+        FactKind::Requirement => "a requirement that must be met before the first member is stopped",
+        FactKind::Hazard => "a hazard in the data or the cluster that can make members exit",
+        FactKind::Change => "a silent change in behavior",
+        FactKind::Advisory => "an advisory for the cluster's clients",
+        FactKind::Proof => "a check that a rung is complete",
+        FactKind::Rollback => "the rollback of a rung",
+        FactKind::Downgrade => "etcd's built-in downgrade",
+        FactKind::Defect => "a known defect in some releases",
+        FactKind::Feature => "a feature of some versions",
         FactKind::ConfigRule => "a rule for options",
-        FactKind::LogPattern => "a line of etcd's log",
+        FactKind::LogPattern => "an etcd log line",
         FactKind::Backup => "how a backup is taken",
         FactKind::Restore => "what a backup can be restored into",
-        FactKind::Timing => "how long something takes",
+        FactKind::Timing => "a typical duration",
         FactKind::Note => "a fact",
-        FactKind::Option => "an option of etcd",
+        FactKind::Option => "an etcd option",
     }
 }
 
@@ -157,7 +157,7 @@ fn write_fact(page: &mut Page, fact: &Fact, kind: &str) {
 
 fn write_flag(page: &mut Page, flag: &Flag) {
     head(page, &flag.name, kind(FactKind::Option));
-    row(page, "known to", &flag.versions.to_string());
+    row(page, "versions", &flag.versions.to_string());
     row(page, "variable", &flag.env);
     row(page, "file key", flag.config_key.as_deref().unwrap_or_default());
     let without = flag.not_in_config.as_ref().map(|versions| format!("not read from a config file ({versions})"));
@@ -173,18 +173,18 @@ fn write_flag(page: &mut Page, flag: &Flag) {
     row(page, "source", &flag.sources.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "));
 }
 
-/// What takes its place where it is gone.
+/// Describes the replacement of a removed option.
 fn instead_of(flag: &Flag) -> String {
     match &flag.replacement {
         Some(Replacement::Renamed { to }) => format!("--{to}"),
         Some(Replacement::FeatureGate { gate }) => format!("--feature-gates={gate}=VALUE"),
         Some(Replacement::Options { set, when_value }) => {
             let set: Vec<String> = set.iter().map(|(name, value)| format!("--{name}={value}")).collect();
-            let when = when_value.as_ref().map(|when| format!(" (where it is {when})")).unwrap_or_default();
+            let when = when_value.as_ref().map(|when| format!(" (if the value is {when})")).unwrap_or_default();
             set.join(" ") + &when
         }
-        Some(Replacement::Url(url)) => format!("--{}, with a URL of it", url.option),
-        Some(Replacement::Remove) => "nothing: remove it".to_owned(),
+        Some(Replacement::Url(url)) => format!("--{}, with a matching URL", url.option),
+        Some(Replacement::Remove) => "no replacement; remove it".to_owned(),
         None => String::new(),
     }
 }
@@ -196,8 +196,8 @@ fn write_rung(page: &mut Page, rung: &Rung) {
         ("hazards", rung.hazards.iter().map(|x| &x.fact).collect()),
         ("changes", rung.changes.iter().map(|x| &x.fact).collect()),
         ("advisories", rung.advisories.iter().map(|x| &x.fact).collect()),
-        ("the way back", vec![&rung.rollback.fact]),
-        ("the way down", rung.downgrade.iter().map(|x| &x.fact).collect()),
+        ("rollback", vec![&rung.rollback.fact]),
+        ("downgrade", rung.downgrade.iter().map(|x| &x.fact).collect()),
     ];
     for (title, facts) in parts {
         if facts.is_empty() {
@@ -241,7 +241,7 @@ mod tests {
         assert_snapshot!(all.join("\n"));
     }
 
-    /// What a person meets in a plan, a refusal or a wait tells its reason, its cure and its source.
+    /// Every name in a plan, a refusal or a wait has a reason, a fix and a source.
     #[test]
     fn rules_gates_hazards_and_advisories_say_why_and_what_to_do() {
         for rule in rules::RULES {
@@ -258,7 +258,7 @@ mod tests {
         }
     }
 
-    /// Nothing that can be named ends in silence.
+    /// Every listed name has an explanation.
     #[test]
     fn every_name_has_words_and_json() {
         for (name, what) in all_names(&KNOWLEDGE) {

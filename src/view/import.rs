@@ -1,4 +1,4 @@
-//! What an import came to.
+//! Renders the result of an import.
 
 use std::path::Path;
 
@@ -21,11 +21,11 @@ pub fn import_json(file: &Path, cluster: &str, imported: &Imported) -> Value {
     .to_value()
 }
 
-/// `plan` is the command that plans it.
+/// `plan` is the command that plans the imported cluster.
 #[must_use]
 pub fn import_text(file: &Path, cluster: &str, imported: &Imported, plan: &str, style: Style) -> String {
     let mut page = Page::new(style);
-    // Only where there is nothing to do do all of them run it.
+    // All members are known to run this version only if the plan is empty.
     let at = if imported.problems.is_empty() { "at" } else { "declared at" };
     let what = format!(
         "Wrote {}: cluster {cluster}, {} {at} {}: {}.",
@@ -36,7 +36,7 @@ pub fn import_text(file: &Path, cluster: &str, imported: &Imported, plan: &str, 
     );
     page.text(0, Tone::Strong, &what);
     if imported.problems.is_empty() {
-        page.text(0, Tone::Good, &format!("`{plan}` says that there is nothing to do."));
+        page.text(0, Tone::Good, &format!("`{plan}` reports no changes."));
     } else {
         page.text(0, Tone::Warn, &format!("Check the following, then run `{plan}`:"));
         for problem in &imported.problems {

@@ -1,4 +1,5 @@
-//! What programs read. Every object has a `type`, and a `format` that is raised when an old reader would misread it.
+//! Machine-readable output. Every object has a `type`, and a `format` that is incremented when an old reader would
+//! misread it.
 
 use serde::Serialize;
 use serde_json::Value;
@@ -7,10 +8,10 @@ use crate::plan::model::{Plan, Refusal};
 use crate::units::escape::escape_json;
 use crate::view::output::Output;
 
-/// Format of everything in this file.
+/// The format version of all objects in this file.
 pub const JSON_FORMAT: u32 = 1;
 
-/// A plan and what it comes to.
+/// Renders a plan with a summary of its changes.
 #[must_use]
 pub fn plan_json(plan: &Plan) -> Value {
     Output::Plan {
@@ -23,7 +24,7 @@ pub fn plan_json(plan: &Plan) -> Value {
     .to_value()
 }
 
-/// Every reason why there is no plan, sorted.
+/// Renders all reasons for refusing a plan, sorted.
 #[must_use]
 pub fn refusals_json(cluster: &str, refusals: &[Refusal]) -> Value {
     let mut reasons: Vec<&Refusal> = refusals.iter().collect();
@@ -31,28 +32,28 @@ pub fn refusals_json(cluster: &str, refusals: &[Refusal]) -> Value {
     Output::Refused { cluster, count: reasons.len(), refusals: reasons }.to_value()
 }
 
-/// A saved plan that no longer fits.
+/// Renders the differences that make a saved plan stale.
 #[must_use]
 pub fn stale_json(differences: &[String]) -> Value {
     Output::Stale { rule: crate::view::plans::refusal::STALE, count: differences.len(), differences }.to_value()
 }
 
-/// Any other error, and the rule behind it, where there is one.
+/// Renders any other error, with its rule if it has one.
 #[must_use]
 pub fn error_json(message: &str, todo: &[String], rule: Option<&str>) -> Value {
     Output::Error { rule, message, todo }.to_value()
 }
 
-/// One object on one line, with its line break, safe on a terminal.
+/// Serializes a value as one terminal-safe line, including the newline.
 #[must_use]
 pub fn json_line(value: &impl Serialize) -> String {
     #[cfg(test)]
     tests::hold_to_its_schema(value);
-    // Only maps with keys that are not strings, and sealed secrets, do not serialize: none is shown.
+    // Only maps with non-string keys and sealed secrets fail to serialize, and neither is ever printed.
     match serde_json::to_string(value) {
         Ok(text) => escape_json(&text) + "\n",
         Err(error) => {
-            escape_json(&error_json(&format!("cannot be shown as JSON: {error}"), &[], None).to_string()) + "\n"
+            escape_json(&error_json(&format!("cannot serialize as JSON: {error}"), &[], None).to_string()) + "\n"
         }
     }
 }
@@ -64,19 +65,19 @@ mod tests {
     use super::*;
     use crate::view::testing::schema;
 
-    /// All JSON that tests of the rooms see is as the schemas in docs/reference/schema say.
+    /// Checks all JSON that unit tests produce against the schemas in docs/reference/schema.
     pub fn hold_to_its_schema(value: &impl Serialize) {
         let value = serde_json::to_value(value).unwrap();
-        // What goes to an Alertmanager is a list, in the form that it asks for.
+        // Alertmanager payloads are lists in Alertmanager's own format.
         if value.is_object()
             && let Some(why) = schema::fault(&value)
         {
-            panic!("not as its schema says: {why}\n{value}");
+            panic!("does not match its schema: {why}\n{value}");
         }
     }
 
     #[test]
-    #[should_panic(expected = "not as its schema says")]
+    #[should_panic(expected = "does not match its schema")]
     fn what_no_schema_knows_is_found() {
         let _ = json_line(
             &json!({ "type": "error", "format": JSON_FORMAT, "rule": null, "message": "m", "todo": [], "more": 1 }),

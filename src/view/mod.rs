@@ -1,9 +1,9 @@
-//! View: the only room that prints.
+//! The only module that prints.
 //!
-//! In come data: plans, refusals, events of a run, diagnostics of a spec, errors. Out goes text for a terminal or a
-//! log, or JSON for programs. Whatever came from a host, from etcd or from a spec is escaped on the way
-//! ([`escape`]), once, where text is laid out ([`page`]). This room decides nothing about clusters, asks nobody, and
-//! never stops the work: when nobody can read any more (a closed pipe, a lost terminal), it falls silent.
+//! It renders plans, refusals, run events, spec diagnostics and errors as text for a terminal or a log, or as JSON.
+//! Text from a host, etcd or a spec is escaped ([`escape`]) exactly once, during layout ([`page`]). This module makes
+//! no decisions about clusters and never prompts. It never interrupts the work either: if the output is gone (a closed
+//! pipe, a lost terminal), it stops printing.
 
 mod again;
 mod diagnostic;

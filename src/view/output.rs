@@ -49,7 +49,7 @@ pub(crate) enum Output<'a> {
     /// What a webhook receives when the findings change: `drift -every`.
     DriftChange {
         cluster: &'a str,
-        /// RFC 3339.
+        /// When the backup was taken, in RFC 3339.
         at: String,
         /// A one-line summary.
         text: String,
@@ -98,7 +98,7 @@ pub(crate) enum Output<'a> {
     },
     /// The progress of a run.
     Event {
-        /// RFC 3339.
+        /// When the backup was taken, in RFC 3339.
         at: String,
         /// The event's log line, or empty if it has none.
         message: String,
@@ -192,7 +192,7 @@ pub(crate) struct PointsOption<'a> {
     pub set: &'a PointSet,
     /// How many raft entries would be lost, if known.
     pub lost_raft_entries: Option<u64>,
-    /// RFC 3339.
+    /// When the backup was taken, in RFC 3339.
     pub taken_last: &'a str,
 }
 
@@ -202,7 +202,7 @@ pub(crate) struct PointsOption<'a> {
 pub(crate) struct RestoreOption<'a> {
     pub id: &'a str,
     pub dir: &'a str,
-    /// RFC 3339.
+    /// When the backup was taken, in RFC 3339.
     pub taken_at: &'a str,
     pub revision: Option<Revision>,
 }

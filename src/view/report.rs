@@ -1,8 +1,8 @@
-//! The report of a run: one HTML file that needs nothing else, for whoever asks later what was done and how to go on.
+//! The report of a run: a self-contained HTML file that records what was done and what to do next.
 //!
-//! In come the plan, the journal, and what is kept; out comes text. All of it goes through one template whose escaping is
-//! always on, after hidden characters were written out: no text of a host or spec becomes markup. The page holds no script,
-//! and forbids itself to load anything.
+//! It is built from the plan, the journal and the stored records. Hidden characters are made visible, and everything
+//! then goes through one template with auto-escaping, so no text from a host or a spec becomes markup. The page has no
+//! scripts, and its policy forbids loading anything.
 
 mod availability;
 mod timeline;
@@ -36,37 +36,37 @@ use crate::view::terminal::words::{grouped, lasting, milliseconds, sentence};
 
 const TEMPLATE: &str = include_str!("report/report.html.j2");
 
-/// Bytes of the journal's own lines that are shown; the file has all.
+/// The maximum number of raw journal bytes shown. The journal file has the rest.
 const MOST_JOURNAL: usize = 256 * 1024;
 
-/// Entries of the journal that are told in words; a run has some ten for each member.
+/// The maximum number of journal entries described. A run has about ten per member.
 const MOST_ENTRIES: usize = 3000;
 
-/// What a report is made of.
+/// The input of a report.
 pub struct ReportOf<'a> {
     pub record: &'a RunRecord,
     pub plan: Option<&'a Plan>,
     pub lines: &'a [Line],
-    /// The last line of the journal was cut short by a crash.
+    /// Whether a crash truncated the last line of the journal.
     pub torn: bool,
-    /// Those of the run that are still kept.
+    /// The run's backups that still exist.
     pub backups: &'a [ReportedBackup],
-    /// Log lines of members that nobody expected; `None` where that was not kept.
+    /// Unexpected lines from the members' logs, or `None` if they were not recorded.
     pub unexpected: Option<&'a [UnexpectedLines]>,
-    /// What goes on with the run, as the person would type it; `None`: the bare command.
+    /// The command that resumes the run, as the user would type it. `None` means the bare command.
     pub again: Option<Again>,
-    /// The runs of the rungs before this one, where one declaration has led over several: the oldest first.
+    /// The runs of the earlier rungs in a multi-version upgrade, oldest first.
     pub rungs_before: &'a [RunRecord],
 }
 
-/// A backup of the run that is still kept.
+/// A backup from the run that still exists.
 pub struct ReportedBackup {
     pub kept: BackupSummary,
-    /// What the spec has to declare for a restore of it.
+    /// The version that the spec must declare to restore it.
     pub restored_at: Version,
 }
 
-/// The whole page. An error only where the built-in template is wrong.
+/// Renders the page. Fails only if the built-in template is invalid.
 pub fn report_html(of: &ReportOf<'_>) -> Result<String, String> {
     let mut environment = Environment::new();
     environment.set_auto_escape_callback(|_| AutoEscape::Html);
@@ -74,10 +74,10 @@ pub fn report_html(of: &ReportOf<'_>) -> Result<String, String> {
     let syntax = SyntaxConfig::builder().trim_blocks(true).lstrip_blocks(true).build();
     environment.set_syntax(syntax.map_err(|error| error.to_string())?);
     let rendered = environment.render_str(TEMPLATE, visible(context(of), false));
-    rendered.map_err(|error| format!("the template of the report: {error:#}"))
+    rendered.map_err(|error| format!("invalid report template: {error:#}"))
 }
 
-/// For the template: every text with its hidden characters written out; the lines of what is `verbatim` stay lines.
+/// Converts a value for the template, making hidden characters visible. Text under a `verbatim` key keeps its newlines.
 fn visible(value: Value, verbatim: bool) -> minijinja::Value {
     match value {
         Value::Null => minijinja::Value::from(()),
@@ -142,11 +142,11 @@ fn run_facts(record: &RunRecord) -> Vec<[String; 2]> {
     [
         fact("run", &Some(record.id.clone())),
         fact("cluster", &record.cluster),
-        fact("began", &record.began),
+        fact("started", &record.began),
         fact("last entry", &record.last),
-        fact("took", &took),
-        fact("by", &record.who),
-        fact("on", &record.controller),
+        fact("duration", &took),
+        fact("user", &record.who),
+        fact("controller", &record.controller),
     ]
     .into_iter()
     .flatten()
@@ -175,34 +175,38 @@ fn outcome_of(record: &RunRecord, summary: Option<&RunSummary>) -> Value {
     json!({ "tone": class(tone), "text": parts(&text) })
 }
 
-/// What a person does now; nothing after a success.
+/// Returns the user's next steps. There are usually none after a success.
 fn next(of: &ReportOf<'_>, summary: Option<&RunSummary>) -> Vec<String> {
-    let Some(summary) = summary else { return vec!["`quorate plan` shows what is left".to_owned()] };
+    let Some(summary) = summary else { return vec!["run `quorate plan` to see the remaining work".to_owned()] };
     let again = summary.again.in_words();
     match &summary.ending {
         Some(Ending::Succeeded) => of
             .plan
             .filter(|plan| !plan.later.is_empty())
-            .map(|plan| format!(
-                    "the rungs up to {} are runs of their own (`quorate runs`): {again} goes on with what is left of them",
+            .map(|plan| {
+                format!(
+                    "each rung up to {} is a separate run (see `quorate runs`); run {again} to continue with any \
+                     that remain",
                     plan.goal()
-                ))
+                )
+            })
             .into_iter()
             .collect(),
-        Some(Ending::Held { .. }) => vec![
-            format!("run {again}: after a run that was held here, the next one goes on"),
-            format!("or go back: {}", way_back(summary)),
-        ],
-        Some(Ending::Interrupted { .. }) => vec![format!("run {again}: it looks at what is there, and finishes")],
+        Some(Ending::Held { .. }) => {
+            vec![format!("run {again} to continue from the pause"), format!("or roll back: {}", way_back(summary))]
+        }
+        Some(Ending::Interrupted { .. }) => vec![format!("run {again} to finish from the current state")],
         Some(Ending::Failed { todo, rolled_back, .. }) => {
-            let back = rolled_back.as_ref().map(|member| format!("nothing there: {}", runs_as_before(summary, member)));
+            let back = rolled_back
+                .as_ref()
+                .map(|member| format!("no action is needed on that member: {}", runs_as_before(summary, member)));
             back.into_iter().chain(todo.iter().cloned()).collect()
         }
-        None => vec![format!("`quorate plan` shows what is left; {again} goes on")],
+        None => vec![format!("run `quorate plan` to see the remaining work, or {again} to continue")],
     }
 }
 
-/// Commands stand between backticks in a text: what is outside of them, and each of them.
+/// Splits a text into plain parts and backticked commands.
 fn parts(text: &str) -> Vec<Value> {
     let parts = text.split('`').enumerate().filter(|(_, part)| !part.is_empty());
     parts.map(|(place, part)| json!({ "text": part, "is_command": place % 2 == 1 })).collect()
@@ -231,20 +235,20 @@ fn steps(summary: &RunSummary) -> Vec<Value> {
     summary.steps.iter().map(step).collect()
 }
 
-/// Where it is not known what the run was given.
+/// Returns the fallback command for a run whose options were not recorded.
 fn bare(record: &RunRecord) -> Again {
     let cluster = record.cluster.as_ref().map(|cluster| format!("-cluster={cluster}"));
     let words = ["quorate".to_owned(), "apply".to_owned()].into_iter().chain(cluster);
     Again { words: words.collect(), untold: Vec::new() }
 }
 
-/// Its report lies beside this one.
+/// Summarizes an earlier rung's run, whose report is in a sibling directory.
 fn rung_before(record: &RunRecord) -> Value {
     json!({ "id": record.id, "what": record.what(), "took": record.took_ms.map(milliseconds), "ended": record.how_it_ended().1 })
 }
 
 fn backups(of: &ReportOf<'_>, summary: &RunSummary) -> Vec<Value> {
-    // With what was given to the run, where that is known: else by a person who knows it.
+    // Include the run's options if they were recorded. Otherwise the user must add them.
     let command = |name: &str, inner: Option<&str>, id: &str| {
         let mut again = of.again.clone().unwrap_or_else(|| bare(of.record)).as_command(name);
         if let (Some(inner), Some(place)) = (inner, again.words.iter().position(|word| word == name)) {
@@ -258,7 +262,7 @@ fn backups(of: &ReportOf<'_>, summary: &RunSummary) -> Vec<Value> {
         let reported = of.backups.iter().find(|backup| backup.kept.id == made.id);
         let kept = reported.map(|backup| &backup.kept);
         let in_place = of.plan.is_some_and(|plan| plan.declared.backup.dir.join(&made.id).as_os_str() == &*made.dir);
-        // By its id it is found in the folder of the spec alone.
+        // An ID is only found in the spec's backup directory.
         let name = if in_place { &made.id } else { &made.dir };
         let as_declared = command("restore", None, name);
         let restored_at = reported.map(|backup| &backup.restored_at);
@@ -267,7 +271,7 @@ fn backups(of: &ReportOf<'_>, summary: &RunSummary) -> Vec<Value> {
             Some((declared, restored_at)) => as_declared.clone().declaring(declared, restored_at),
             None => as_declared.clone(),
         };
-        // No variable was given that says it: then the spec itself has to.
+        // No variable sets the version, so the spec itself must be changed.
         let declare = restored_at.filter(|_| other.is_some() && restore == as_declared);
         json!({
             "id": made.id,
@@ -340,7 +344,7 @@ fn rung(plan: &Plan, rung: &Rung) -> Value {
     })
 }
 
-/// What the plan was decided on, host by host.
+/// Returns the facts that the plan was based on, by host.
 fn basis(plan: &Plan) -> Value {
     let members = plan.basis.members.iter().map(|(name, member)| {
         let fact = |label: &str, value: Option<String>| value.map(|value| [label.to_owned(), value]);
@@ -348,15 +352,15 @@ fn basis(plan: &Plan) -> Value {
         let facts = [
             fact("host", Some(member.host.clone())),
             fact("architecture", Some(member.arch.clone())),
-            fact("member id", member.member_id.map(|id| id.to_string())),
-            fact("runs", member.server_version.as_ref().map(ToString::to_string)),
+            fact("member ID", member.member_id.map(|id| id.to_string())),
+            fact("version", member.server_version.as_ref().map(ToString::to_string)),
             fact("running binary, sha256", digest(member.running_sha256)),
             fact("binary", member.binary_path.clone()),
             fact("binary, sha256", digest(member.binary_sha256)),
             fact("options, sha256", digest(member.options_sha256)),
             fact("unit, sha256", digest(member.unit_sha256)),
             fact("certificates, sha256", digest(member.certificates_sha256)),
-            fact("data", member.data_dir.clone()),
+            fact("data directory", member.data_dir.clone()),
         ];
         json!({ "name": name, "facts": facts.into_iter().flatten().collect::<Vec<_>>() })
     });
@@ -389,7 +393,7 @@ fn basis(plan: &Plan) -> Value {
     })
 }
 
-/// The journal in words.
+/// Describes the journal's entries in words.
 fn journal(plan: Option<&Plan>, lines: &[Line]) -> Vec<Value> {
     let mut narrator = Narrator::new(plan);
     let mut told = Vec::new();
@@ -404,17 +408,17 @@ fn journal(plan: Option<&Plan>, lines: &[Line]) -> Vec<Value> {
         }
     }
     if lines.len() > MOST_ENTRIES {
-        let text = format!("and {} more entries, in journal.jsonl", grouped((lines.len() - MOST_ENTRIES) as u64));
+        let text = format!("{} more entries are in journal.jsonl", grouped((lines.len() - MOST_ENTRIES) as u64));
         told.push(json!({ "at": "", "tone": "faint", "text": text, "below": [] }));
     }
     told
 }
 
-/// The journal's own lines, as many as there is room for, and how many are left out.
+/// Returns the raw journal lines up to the size limit, and the number omitted.
 fn raw_journal(lines: &[Line]) -> (String, usize) {
     let mut raw = String::new();
     for (place, line) in lines.iter().enumerate() {
-        // An entry holds only texts, numbers, lists and maps with names: it always serializes.
+        // An entry contains only strings, numbers, lists and string-keyed maps, so it always serializes.
         let text = escape_json(&serde_json::to_string(line).unwrap_or_default());
         if raw.len() + text.len() > MOST_JOURNAL {
             return (raw, lines.len() - place);

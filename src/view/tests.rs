@@ -1,4 +1,4 @@
-//! Everything that is rendered, as a person sees it.
+//! Tests of all rendered output, as the user sees it.
 
 mod drift;
 
@@ -20,7 +20,7 @@ use crate::view::*;
 
 const WIDTHS: [usize; 3] = [60, 100, 200];
 
-/// One snapshot for all widths.
+/// Renders at each width, for a single snapshot.
 fn at_all_widths(render: impl Fn(Style) -> String) -> String {
     WIDTHS.map(|width| format!("{:=<width$}\n{}", format!("{width} columns "), render(Style::plain(width)))).join("\n")
 }
@@ -81,7 +81,7 @@ fn plan_on_forty_columns_in_colour() {
 
 #[test]
 fn no_line_is_wider_than_the_page() {
-    // Arguments, unit files and long paths are left whole, so that they can be copied.
+    // Arguments, unit files and long paths are not wrapped, so that they can be copied.
     let is_whole = |line: &str| {
         line.split(' ').any(|word| measure_text_width(word) > 25) || line.trim_start().starts_with("ExecStart")
     };
@@ -202,7 +202,7 @@ fn backups_are_listed_with_what_was_checked() {
     assert_snapshot!(backups_text(&backups, Style::plain(100)));
 }
 
-/// A stream that can be read back.
+/// An in-memory stream that the test can read.
 #[derive(Clone, Default)]
 struct Shared(Arc<Mutex<Vec<u8>>>);
 
@@ -222,7 +222,7 @@ impl Shared {
     }
 }
 
-/// A clock that moves by one second each time somebody asks how long it has been.
+/// A clock that advances one second each time the elapsed time is read.
 fn steady_clock() -> Clock {
     let seconds = Arc::new(AtomicU64::new(0));
     let seen = Arc::clone(&seconds);
@@ -389,7 +389,7 @@ fn a_reader_that_goes_away_does_not_stop_the_work() {
     assert!(summary.steps.iter().all(|step| step.done));
 }
 
-/// The lines of a run's journal.
+/// Extracts the journal lines from a run's events.
 fn lines_of(run: (Vec<Event>, Ending)) -> Vec<crate::journal::Line> {
     let lines = run.0.into_iter().filter_map(|event| match event {
         Event::Journal(line) => Some(line),
@@ -406,7 +406,7 @@ fn runs_are_listed_with_how_they_ended() {
         RunRecord::new("20260102T150405Z-0a", Some(&plan), &good, false),
         RunRecord::new("20260102T150405Z-0b", Some(&plan), &failed, false),
         RunRecord::new("20260102T150405Z-0c", Some(&plan), &interrupted, false),
-        // Killed in the middle of an effect, between two, before the first line; one that goes on.
+        // Killed during an effect, between effects, and before the first line. Then one that is in progress.
         RunRecord::new("20260102T150405Z-0d", Some(&plan), &good[..16], false),
         RunRecord::new("20260102T150405Z-0e", None, &good[..15], false),
         RunRecord::new("20260102T150405Z-0f", None, &[], false),
@@ -416,15 +416,15 @@ fn runs_are_listed_with_how_they_ended() {
     assert_snapshot!(runs_text(&records, Style::plain(100)));
     assert_snapshot!(json_line(&runs_json(&records[3..])));
     assert_snapshot!(runs_text(&[], Style::plain(100)));
-    // What was left of one was done by a later one of the same cluster, to the same version.
+    // A later run of the same cluster to the same version completes an unfinished one.
     let told = |later: RunRecord| runs_text(&[records[2].clone(), later], Style::plain(100));
-    assert!(told(records[0].clone()).contains(&format!("interrupted by SIGINT\n  {} finished it", records[0].id)));
+    assert!(told(records[0].clone()).contains(&format!("interrupted by SIGINT\n  completed by run {}", records[0].id)));
     for other in [
         records[1].clone(),
         RunRecord { cluster: Some("other".to_owned()), ..records[0].clone() },
         RunRecord { to: Some("3.1.20".to_owned()), ..records[0].clone() },
     ] {
-        assert!(!told(other).contains("finished it"));
+        assert!(!told(other).contains("completed by run"));
     }
 }
 
@@ -444,7 +444,7 @@ fn a_run_that_never_ended_is_told_as_that() {
     let lines = lines_of(runs::good());
     let record = RunRecord::new("20260102T150405Z-7f3a", Some(&plan), &lines[..16], false);
     assert_snapshot!(history_text(&record, Some(&plan), (&lines[..16], true), None, Style::plain(100)));
-    // Without its plan, with what the journal has.
+    // Without its plan, the run is shown from the journal alone.
     let text = history_text(
         &RunRecord::new("x", None, &lines[..16], false),
         None,
@@ -452,7 +452,7 @@ fn a_run_that_never_ended_is_told_as_that() {
         None,
         Style::plain(60),
     );
-    assert!(text.contains("Ended without a word") && !text.contains("not done"), "{text}");
+    assert!(text.contains("Ended unexpectedly") && !text.contains("not done"), "{text}");
     let json = history_json(&record, Some(&plan), (&lines[..16], true), None);
     assert_eq!(
         (&json["run"]["state"], &json["torn"], &json["journal"][0]["seq"]),

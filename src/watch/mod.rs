@@ -1,8 +1,8 @@
-//! Watch: looks on a schedule, serves what the last look saw, and tells when something changed.
+//! The drift service: checks on a schedule, serves the latest result, and sends notifications about changes.
 //!
-//! In come a way to look, a schedule, where to listen; out go metrics, a page, notices. Looks never overlap, and nothing
-//! of them is kept but the last one: memory does not grow with time. When to look and what is to be told is decided by
-//! pure functions ([`schedule`], [`change`]); this room knows nothing of hosts and changes nothing.
+//! It takes a check function, a schedule and a listen address, and produces metrics, a status page and notifications.
+//! Checks never overlap, and only the latest is kept, so memory use does not grow. Pure functions decide when to check
+//! and what to send ([`schedule`], [`change`]). This module knows nothing about hosts and changes nothing.
 
 mod schedule;
 mod send;
@@ -32,18 +32,18 @@ use send::Sender;
 pub use crate::drift::trouble::WatchRule;
 pub use crate::drift::trouble::{RULES, Trouble};
 
-/// What came of a look.
+/// The result of one check.
 #[derive(Debug, Clone)]
 pub struct Look {
-    /// `None` where the spec could not be read.
+    /// `None` if the spec could not be read.
     pub cluster: Option<ClusterName>,
-    /// Whom to tell; `None` where the spec could not be read: then whom the last one named.
+    /// Whom to notify. `None` if the spec could not be read, in which case the previous policy applies.
     pub policy: Option<DriftPolicy>,
-    /// What was found, or why nobody could look.
+    /// The findings, or the reason that the check failed.
     pub drift: Result<Drift, Trouble>,
 }
 
-/// What the pages are made of; by the loop, for whoever asks.
+/// The latest result, written by the check loop and read by the HTTP server.
 #[derive(Debug, Default)]
 struct Shown {
     last: Mutex<Option<(Last, Instant)>>,
@@ -57,27 +57,27 @@ impl Shown {
 
 #[derive(Debug, thiserror::Error)]
 pub enum WatchError {
-    #[error("{address}: cannot be listened on: {reason}")]
+    #[error("cannot listen on {address}: {reason}")]
     Listen { address: SocketAddr, reason: std::io::Error },
 }
 
 impl Hinted for WatchError {
     fn hints(&self) -> Vec<String> {
         let hint: &str = match self {
-            Self::Listen { .. } => "name an address of this machine and a port that is free",
+            Self::Listen { .. } => "choose a local address and a free port",
         };
         vec![hint.to_owned()]
     }
 }
 
-/// When to look, and where to show it.
+/// The check interval and the listen address.
 #[derive(Debug, Clone, Copy)]
 pub struct Options {
     pub every: Span,
     pub listen: Option<SocketAddr>,
 }
 
-/// Looks, shows and tells until `stop` has a value. `tell` gets every look, for the log.
+/// Runs the service until `stop` has a value. The callback receives every check, for logging.
 pub async fn run(
     options: Options,
     look: impl AsyncFn() -> Look,
@@ -94,7 +94,7 @@ pub async fn run(
     };
     tokio::select! {
         () = looks(options.every, &look, &tell, &shown) => {}
-        // A sender that is gone asks for the end as well.
+        // A dropped sender also stops the service.
         _ = stop.wait_for(Option::is_some) => {}
     }
     if let Some(server) = server {
@@ -105,7 +105,7 @@ pub async fn run(
 
 async fn listen(address: SocketAddr) -> std::io::Result<TcpListener> {
     match TcpListener::bind(address).await {
-        // All addresses, on a machine without IPv6.
+        // Fall back to the IPv4 wildcard on a machine without IPv6.
         Err(error) if address.ip() == Ipv6Addr::UNSPECIFIED && error.kind() != ErrorKind::AddrInUse => {
             TcpListener::bind((Ipv4Addr::UNSPECIFIED, address.port())).await
         }
@@ -113,7 +113,7 @@ async fn listen(address: SocketAddr) -> std::io::Result<TcpListener> {
     }
 }
 
-/// One after the other, for ever.
+/// Runs checks one after another, forever.
 async fn looks(every: Span, look: &impl AsyncFn() -> Look, tell: &impl Fn(&Last, &[Trouble]), shown: &Shown) {
     let sender = Sender::default();
     let mut counts = Counts::default();
@@ -132,7 +132,7 @@ async fn looks(every: Span, look: &impl AsyncFn() -> Look, tell: &impl Fn(&Last,
         let cluster = looked.cluster.or_else(|| told.cluster.clone());
         let at = OffsetDateTime::now_utc();
         let mut last = Last { cluster, drift: looked.drift, took: began.elapsed(), at, counts };
-        // Shown before anybody is told: whoever is told may come and look.
+        // Publish the result before notifying, because a recipient may open the page immediately.
         *shown.last.lock().unwrap_or_else(PoisonError::into_inner) = Some((last.clone(), Instant::now()));
         let problems = sender.tell(&policy, &mut told, &last, every, &mut counts).await;
         last.counts = counts;

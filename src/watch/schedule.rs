@@ -1,17 +1,16 @@
-//! When to look again.
+//! Decides when to run the next check.
 
 use std::time::Duration;
 
 use crate::units::Span;
 
-/// Looks are put off or brought forward by up to a tenth of their span, so that those of many clusters do not all come at
-/// once.
+/// Checks are shifted by up to a tenth of the interval, so that many clusters are not all checked at once.
 const JITTER_PERCENT: u32 = 10;
 
-/// The shortest pause between two looks, however long the last one took.
+/// The minimum pause between checks, however long the last one took.
 const SHORTEST_PAUSE: Duration = Duration::from_secs(1);
 
-/// How long to wait after a look that took so long. `random` is from 0 to below 1.
+/// Returns the pause after a check that lasted `took`. `random` is in `[0, 1)`.
 pub fn pause(every: Span, took: Duration, random: f64) -> Duration {
     let jitter = every.duration() * JITTER_PERCENT / 100;
     let earliest = every.duration().saturating_sub(jitter);
@@ -19,7 +18,7 @@ pub fn pause(every: Span, took: Duration, random: f64) -> Duration {
     until.saturating_sub(took).max(SHORTEST_PAUSE)
 }
 
-/// Evenly from 0 to below 1. Where there is no randomness, the middle: looks come at their time then.
+/// Returns a uniform value in `[0, 1)`. Without system randomness it returns 0.5, which means no jitter.
 pub fn random() -> f64 {
     let mut bytes = [0; 4];
     match getrandom::fill(&mut bytes) {
@@ -28,7 +27,7 @@ pub fn random() -> f64 {
     }
 }
 
-/// After this long without a look the service is not healthy any more.
+/// Returns how long the service stays healthy without completing a check.
 pub fn stale_after(every: Span) -> Duration {
     every.duration() * 2 + super::LONGEST_LOOK
 }

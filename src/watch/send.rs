@@ -1,4 +1,4 @@
-//! Sends notices: within bounds, some times over, and never the URL into a log, for it may hold a token.
+//! Sends notifications, with timeouts and retries. URLs are never logged, because they may contain tokens.
 
 use std::sync::OnceLock;
 use std::time::Duration;
@@ -13,18 +13,18 @@ use crate::view::{Alert, alerts_json, change_json, json_line};
 use crate::watch::change::{Heard, Key, Told, change, heard, known};
 use crate::watch::{Counts, Last, Trouble, schedule};
 
-/// For one try, from the first byte to the last.
+/// The total timeout of one attempt.
 const TRY_WITHIN: Duration = Duration::from_secs(10);
-/// Tries of one notice.
+/// The maximum number of attempts for one notification.
 const MOST_TRIES: u32 = 3;
-/// Before the second try; twice that before the third.
+/// The delay before the second attempt. It doubles before the third.
 const PAUSE: Duration = Duration::from_secs(1);
-/// Where an Alertmanager takes alerts.
+/// The path of Alertmanager's alerts API.
 const ALERTS: &str = "api/v2/alerts";
 
 #[derive(Default)]
 pub struct Sender {
-    /// Made when first needed: a machine without certificates of authorities can have none, and may have nobody to tell.
+    /// Created on first use. That fails on a machine without CA certificates, which may have nothing to send anyway.
     client: OnceLock<reqwest::Client>,
 }
 
@@ -38,20 +38,20 @@ impl Sender {
             .user_agent(concat!("quorate/", env!("CARGO_PKG_VERSION")))
             .timeout(TRY_WITHIN)
             .referer(false)
-            // A notice goes where the spec says, and nowhere else.
+            // Send only to the URL in the spec.
             .redirect(reqwest::redirect::Policy::none())
             .build()
             .map_err(|error| {
                 format!(
-                    "{}; where this machine has no certificates of authorities, install them: ca-certificates",
+                    "{}; if this machine has no CA certificates, install the ca-certificates package",
                     reason(error)
                 )
             })?;
         Ok(self.client.get_or_init(|| client))
     }
 
-    /// Tells whoever the spec names what changed. What does not get through is told after the next look. Returns what went
-    /// wrong.
+    /// Notifies the spec's recipients of changes, and returns any problems. A failed notification is retried after the
+    /// next check.
     pub async fn tell(
         &self,
         policy: &DriftPolicy,
@@ -86,39 +86,39 @@ impl Sender {
         }
         if let Some(url) = &policy.alertmanager
             && let Some(body) = alerts(told, last, every)
-            && count(self.post(url, Some(ALERTS), &body, "the Alertmanager").await)
+            && count(self.post(url, Some(ALERTS), &body, "Alertmanager").await)
         {
             told.alertmanager = heard(&told.alertmanager, looked);
         }
         problems
     }
 
-    /// Sends it; a few times, where it does not get through. `whom` is how the other side is called.
+    /// Posts a notification, with retries. `whom` names the recipient in errors.
     async fn post(&self, url: &NoticeUrl, below: Option<&str>, body: &Value, whom: &str) -> Result<(), String> {
         let address = match below {
             Some(path) => format!("{}/{path}", url.0.trim_end_matches('/')),
             None => url.0.clone(),
         };
         let text = json_line(body);
-        let client = self.client().map_err(|why| format!("{whom} was not told: {why}"))?;
+        let client = self.client().map_err(|why| format!("cannot notify {whom}: {why}"))?;
         let mut tries = 0;
         loop {
             tries += 1;
             let request = client.post(&address).header("content-type", "application/json").body(text.clone());
             let why = match request.send().await {
                 Ok(answer) if answer.status().is_success() => return Ok(()),
-                Ok(answer) => format!("it answers {}", answer.status()),
+                Ok(answer) => format!("it responded with {}", answer.status()),
                 Err(error) => reason(error),
             };
             if tries >= MOST_TRIES {
-                return Err(format!("{whom} was not told: {why} (tried {tries} times)"));
+                return Err(format!("cannot notify {whom}: {why} (after {tries} attempts)"));
             }
             tokio::time::sleep(PAUSE * tries).await;
         }
     }
 }
 
-/// Without the URL.
+/// Describes an error without its URL.
 fn reason(error: reqwest::Error) -> String {
     let error = error.without_url();
     let mut text = error.to_string();
@@ -134,7 +134,7 @@ fn looked(last: &Last) -> Result<&Drift, &str> {
     last.drift.as_ref().map_err(|trouble| trouble.seen.as_str())
 }
 
-/// When each finding was first seen.
+/// Records when each finding was first observed.
 fn remember_since(told: &mut Told, last: &Last) {
     let Ok(drift) = &last.drift else { return };
     let at = last.at.format(&Rfc3339).unwrap_or_default();
@@ -144,12 +144,12 @@ fn remember_since(told: &mut Told, last: &Last) {
         let seen = since.get(&key).cloned().unwrap_or_else(|| at.clone());
         (key, seen)
     };
-    // Those that are gone are kept as long as an Alertmanager has still to be told of their end.
+    // Keep resolved findings until Alertmanager has been notified of them.
     told.since = told.alertmanager.findings.values().chain(&drift.findings).map(of).collect();
 }
 
-/// Alerts that hold, told again with each look as an Alertmanager expects it; those that are over, once. `None` where there
-/// is nothing to say.
+/// Builds the alerts. Active ones are resent after every check, as Alertmanager expects, and resolved ones are sent
+/// once. Returns `None` if there are none.
 fn alerts(told: &Told, last: &Last, every: Span) -> Option<Value> {
     let Told { alertmanager: heard @ Heard { findings: before, failed }, since, cluster, .. } = told;
     let at = last.at.format(&Rfc3339).unwrap_or_default();
@@ -162,7 +162,7 @@ fn alerts(told: &Told, last: &Last, every: Span) -> Option<Value> {
             over.extend(before.iter().filter(|(key, _)| !now.contains_key(key)).map(|(_, finding)| alert(finding)));
             over.extend(failed.as_ref().map(|why| Alert::Blind { why, since: &at }));
         }
-        // What there was is not known to be over.
+        // After a failed check, earlier findings are not known to be resolved.
         Err(why) => {
             active.extend(before.values().map(alert));
             active.push(Alert::Blind { why: &why.seen, since: &at });

@@ -1,4 +1,5 @@
-//! Serves what the last look saw: metrics, health, a page. Reads nothing but the first line and the headers of a request.
+//! Serves the latest result as metrics, a health check and a status page. Reads only a request's first line and
+//! headers.
 
 use std::collections::VecDeque;
 use std::convert::Infallible;
@@ -20,27 +21,27 @@ use crate::units::Span;
 use crate::view::{page_html, watch_metrics};
 use crate::watch::{Shown, schedule};
 
-/// When so many are connected, the one that has been there longest makes room for who comes: an answer takes no time, so
-/// that is one who has not asked yet.
+/// At this limit, a new connection evicts the oldest one. Responses are immediate, so the oldest has not sent its
+/// request yet.
 const MOST_CONNECTIONS: usize = 32;
-/// For the headers of a request.
+/// The timeout for reading a request's headers.
 const HEADERS_WITHIN: Duration = Duration::from_secs(5);
-/// For a connection in all: nobody holds one.
+/// The total lifetime of a connection, so that no client can hold one open.
 const CONNECTION_WITHIN: Duration = Duration::from_secs(30);
-/// Most bytes of a request's headers.
+/// The maximum size of a request's headers.
 const MOST_HEADERS: usize = 16 * 1024;
-/// After a connection could not be taken (too many open files), before the next is tried.
+/// The delay after `accept` fails, such as with too many open files.
 const AFTER_FAILURE: Duration = Duration::from_millis(200);
 
 pub(super) async fn serve(listener: TcpListener, shown: Arc<Shown>, every: Span) {
-    // Ended with this task.
+    // Aborted together with this task.
     let mut connections = JoinSet::new();
     let mut longest_first: VecDeque<AbortHandle> = VecDeque::with_capacity(MOST_CONNECTIONS);
     loop {
         let stream = match listener.accept().await {
             Ok((stream, _)) => stream,
             Err(error) => {
-                tracing::warn!(%error, "a connection could not be taken");
+                tracing::warn!(%error, "cannot accept a connection");
                 tokio::time::sleep(AFTER_FAILURE).await;
                 continue;
             }
@@ -63,7 +64,7 @@ pub(super) async fn serve(listener: TcpListener, shown: Arc<Shown>, every: Span)
                 .max_buf_size(MOST_HEADERS)
                 .keep_alive(false)
                 .serve_connection(TokioIo::new(stream), answer);
-            // Whoever breaks off, or takes too long, has had what there was.
+            // A client that disconnects or times out is not an error.
             let _ = tokio::time::timeout(CONNECTION_WITHIN, connection).await;
         }));
         while connections.try_join_next().is_some() {}
@@ -72,7 +73,11 @@ pub(super) async fn serve(listener: TcpListener, shown: Arc<Shown>, every: Span)
 
 fn answer(method: &Method, path: &str, shown: &Shown, every: Span) -> Response<Full<Bytes>> {
     if method != Method::GET && method != Method::HEAD {
-        return text(StatusCode::METHOD_NOT_ALLOWED, "text/plain; charset=utf-8", "only GET\n".to_owned());
+        return text(
+            StatusCode::METHOD_NOT_ALLOWED,
+            "text/plain; charset=utf-8",
+            "only GET and HEAD are allowed\n".to_owned(),
+        );
     }
     match path {
         "/metrics" => {
@@ -88,12 +93,13 @@ fn answer(method: &Method, path: &str, shown: &Shown, every: Span) -> Response<F
     }
 }
 
-/// Of the service, not of the cluster: looks are taken, whatever they see. Before the first one has ended it is not ready.
+/// Reports the health of the service, not of the cluster: checks are running, whatever their result. The service is not
+/// ready until the first check finishes.
 fn health(shown: &Shown, every: Span) -> Response<Full<Bytes>> {
     let (status, said) = match shown.last() {
-        None => (StatusCode::SERVICE_UNAVAILABLE, "the first look is under way\n".to_owned()),
+        None => (StatusCode::SERVICE_UNAVAILABLE, "the first check is in progress\n".to_owned()),
         Some((_, at)) if at.elapsed() > schedule::stale_after(every) => {
-            (StatusCode::SERVICE_UNAVAILABLE, format!("no look for {} s\n", at.elapsed().as_secs()))
+            (StatusCode::SERVICE_UNAVAILABLE, format!("no check has finished for {} s\n", at.elapsed().as_secs()))
         }
         Some(_) => (StatusCode::OK, "ok\n".to_owned()),
     };

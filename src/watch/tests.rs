@@ -1,4 +1,4 @@
-//! The service as a whole, on loopback: what it serves, whom it tells, how it ends.
+//! Tests the whole service on loopback: its pages, notifications and shutdown.
 
 use std::collections::VecDeque;
 use std::net::SocketAddr;
@@ -26,12 +26,12 @@ fn blind() -> Look {
     Look { cluster: None, policy: None, drift: Err(Trouble::example("no host can be looked at <b>")) }
 }
 
-/// A port that was free a moment ago.
+/// Returns a port that was free a moment ago.
 async fn free_address() -> SocketAddr {
     TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap()
 }
 
-/// What one request gets back, head and body.
+/// Sends a raw request, and returns the response's head and body.
 async fn asked(address: SocketAddr, request: &str) -> String {
     let mut stream = TcpStream::connect(address).await.unwrap();
     stream.write_all(request.as_bytes()).await.unwrap();
@@ -44,7 +44,8 @@ async fn get(address: SocketAddr, path: &str) -> String {
     asked(address, &format!("GET {path} HTTP/1.1\r\nhost: x\r\n\r\n")).await
 }
 
-/// Someone who is told: keeps each request's path and body, and answers with the statuses in turn, then with 200.
+/// A notification receiver. It responds with the given statuses in order and then with 200, and records the path and
+/// body of each accepted request.
 struct Listener {
     url: String,
     got: Arc<Mutex<Vec<(String, Value)>>>,
@@ -97,7 +98,8 @@ async fn request(stream: &mut TcpStream) -> (String, String) {
     }
 }
 
-/// Runs the looks in turn, the last one again and again, until `done` holds; what was said of each.
+/// Runs the given checks in order, repeating the last one until `until` returns true. Returns what was reported for
+/// each.
 async fn watched(
     looks: Vec<Look>,
     listen: Option<SocketAddr>,
@@ -119,7 +121,7 @@ async fn watched(
             if until(number).await {
                 break;
             }
-            assert!(Instant::now() < deadline, "not within {WITHIN:?}; {number} looks");
+            assert!(Instant::now() < deadline, "timed out after {WITHIN:?} and {number} checks");
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
         stop.send(Some("SIGTERM".to_owned())).unwrap();
@@ -158,7 +160,7 @@ async fn serves_what_the_last_look_saw_and_ends_when_asked_to() {
     );
     assert!(answers[3].starts_with("HTTP/1.1 404"), "{}", answers[3]);
     assert!(answers[4].starts_with("HTTP/1.1 405"), "{}", answers[4]);
-    assert!(TcpStream::connect(address).await.is_err(), "it has ended, and listens on");
+    assert!(TcpStream::connect(address).await.is_err(), "the service still listens after it stopped");
 }
 
 #[tokio::test]
@@ -173,7 +175,7 @@ async fn who_connects_and_asks_nothing_keeps_nobody_from_being_served() {
             let connection = TcpStream::connect(address).await.unwrap();
             silent.lock().unwrap().push(connection);
         }
-        // Sooner than enough of them were given up for their silence: that would take half a minute.
+        // Must respond before the idle connections time out, which would take half a minute.
         let answer = tokio::time::timeout(WITHIN, get(address, "/healthz")).await.unwrap();
         assert!(answer.ends_with("ok\n"), "{answer}");
         true
@@ -187,7 +189,7 @@ async fn an_address_that_is_taken_is_an_error() {
     let options = Options { every: Span::from_secs(1), listen: Some(taken.local_addr().unwrap()) };
     let (_stop, stopped) = watch::channel(None);
     let error = run(options, async || blind(), |_, _| (), stopped).await.unwrap_err();
-    assert!(error.to_string().contains("cannot be listened on"), "{error}");
+    assert!(error.to_string().contains("cannot listen on"), "{error}");
 }
 
 #[tokio::test]
@@ -221,14 +223,14 @@ async fn a_webhook_is_told_of_changes_only() {
 
 #[tokio::test]
 async fn what_does_not_get_through_is_told_after_the_next_look_and_the_url_is_never_said() {
-    // Three tries fail, the next look's first does not.
+    // All three attempts fail, and the first attempt after the next check succeeds.
     let hook = Listener::start(&[500, 500, 500]).await;
     let policy = DriftPolicy { webhook: hook.url("/?token=secret"), ..DriftPolicy::default() };
     let said = watched(vec![look(healthy("3.5.33").down("m3"), &policy)], None, async |looks| looks >= 3).await;
     assert_eq!(hook.got().len(), 1);
     let problems: Vec<&str> =
         said.iter().flat_map(|(_, problems)| problems).map(|problem| problem.seen.as_str()).collect();
-    assert_eq!(problems, ["the webhook was not told: it answers 500 Internal Server Error (tried 3 times)"]);
+    assert_eq!(problems, ["cannot notify the webhook: it responded with 500 Internal Server Error (after 3 attempts)"]);
     let counts = said.last().unwrap().0.counts;
     assert_eq!((counts.notices, counts.failed_notices), (2, 1));
     let nobody = DriftPolicy { webhook: Some(NoticeUrl("http://127.0.0.1:1/?token=secret".to_owned())), ..policy };
@@ -277,6 +279,6 @@ async fn an_alertmanager_hears_of_what_holds_and_of_its_end() {
         vec![finding(false), failed(false)],
     ];
     assert_eq!(alerts, wanted);
-    assert_eq!(got[0].1[0]["startsAt"], got[1].1[0]["startsAt"], "it began when it was first seen");
+    assert_eq!(got[0].1[0]["startsAt"], got[1].1[0]["startsAt"], "an alert starts when its finding is first observed");
     assert_eq!(got[0].1[0]["labels"]["member"], "m3");
 }

@@ -1,15 +1,17 @@
 #!/usr/bin/env bash
-# The rolling upgrade as somebody would write it by hand: the bare minimum, over
-# one SSH master connection a host. The lower bound that quorate is compared to.
+# A minimal rolling upgrade as an operator would script it, with one SSH master connection per host. It is the lower
+# bound that quorate is compared with.
+#
 #   LAB_DIR=DIR tests/lab/net tests/baseline/rolling-upgrade.sh TO_VERSION OUT_DIR
-# The cluster is what tests/lab/install-etcd left. Prints one JSON line:
-# seconds of each part, of the whole, and until the cluster version had moved.
+#
+# Expects a cluster from tests/lab/install-etcd. Prints one JSON line with the seconds for each phase, in total, and
+# until the cluster version changed.
 set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-lab_dir=${LAB_DIR:?LAB_DIR names the folder of the lab}
+lab_dir=${LAB_DIR:?set LAB_DIR to the lab directory}
 to=${1:?usage: LAB_DIR=DIR tests/lab/net tests/baseline/rolling-upgrade.sh TO_VERSION OUT_DIR}
-out=${2:?the folder for the backup}
+out=${2:?the backup directory is required}
 # shellcheck source=/dev/null
 . "$lab_dir/etcd.env"
 poll=0.01
@@ -26,7 +28,7 @@ close_masters() {
 }
 trap close_masters EXIT
 
-# remote HOST ARG...: ARGs are of ssh, or words of the remote command.
+# remote HOST ARG...: ARGs are ssh options or the words of the remote command.
 remote() { ssh -F "$lab_dir/ssh_config" -o BatchMode=yes -o ControlMaster=auto -o ControlPersist=60 -o ControlPath="$work/%n" "$@"; }
 now() { echo "$EPOCHREALTIME"; }
 since() { awk -v a="$1" -v b="$(now)" 'BEGIN { printf "%.3f", b - a }'; }
@@ -55,7 +57,7 @@ data=$(printf %q "$DATA")
 connect() { remote "$1" true; }
 copy() { remote "$1" "cat >$binary.new && chmod 755 $binary.new" <"$fixture/etcd"; }
 
-# Followers first: the name of the leader comes last.
+# Prints the followers first and the leader last.
 upgrade_order() {
   local h leader="" role_path=/metrics
   [[ $to != 2.* && $to != 3.[01].* ]] || role_path=/v2/stats/self
@@ -82,7 +84,7 @@ backup() {
   }
 }
 
-# On the host, in one go: stop, swap, start, and until it is healthy.
+# Stops, swaps, starts and waits for health in a single remote command.
 upgrade() {
   remote "$1" "set -e; systemctl stop $UNIT; mv $binary.new $binary; systemctl start $UNIT
     timeout $step_seconds sh -c 'until $curl $url/health 2>/dev/null | grep -q true; do sleep $poll; done'"

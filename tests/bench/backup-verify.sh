@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# How the time of a verified backup grows with the number of keys. Three plain processes on this machine, under a
-# writing client, first without compaction and then with a compaction every second.
-#   tests/bench/backup-verify.sh [KEYS [TURNS [VERSION...]]]      20000, 3, and 3.1.20 3.6.14 by default
-# Prints a table with the median times for KEYS and for ten times as many, and their ratio.
+# Measures how the duration of a verified backup grows with the number of keys. Uses three plain processes on this
+# machine under a writing client, first without compaction and then with one every second.
+#
+#   tests/bench/backup-verify.sh [KEYS [RUNS [VERSION...]]]      defaults: 20000, 3, and 3.1.20 3.6.14
+#
+# Prints a table of the median times for KEYS and for ten times as many, and their ratio.
 QUORATE_PROFILE=${QUORATE_PROFILE:-release}
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
@@ -15,7 +17,7 @@ keys=${1:-20000} turns=${2:-3} versions=("${@:3}")
 etcdctl=(env ETCDCTL_API=3 "$("$TESTS/fixtures/get" 3.2.32)/etcdctl" --command-timeout 30s --dial-timeout 30s)
 declare -A took stall
 
-# fill FROM TO: keys with values of 256 bytes, in transactions of etcd's default maximum of 128 operations.
+# fill FROM TO: writes keys with 256-byte values, in transactions of 128 operations (etcd's default maximum).
 fill() {
   local first url
   url=$(endpoint m1)
@@ -37,7 +39,7 @@ compact_every_second() {
   done
 }
 
-# measure VERSION COMPACTION SIZE: the median time that the manifests record, from the snapshot to the last check.
+# measure VERSION COMPACTION SIZE: records the median duration in the manifests, from the snapshot to the last check.
 measure() {
   local turn dir compactor times=()
   if [[ $2 != none ]]; then

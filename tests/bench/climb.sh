@@ -1,11 +1,13 @@
 #!/usr/bin/env bash
-# Several rungs on three booted hosts over SSH, under a writing client, by one apply:
+# Measures a multi-version upgrade in one apply, on three lab hosts over SSH, under a writing client. Needs root.
+#
 #   tests/bench/climb.sh [RUNS]                  3.4.23 -> 3.7.1
-#   tests/bench/climb.sh [RUNS] 2.1.1 3.5.33     through the v2 API, which 3.4 is told to go on serving
-# The first version is installed by hand (flags, a systemd unit), members are asked for their health as monitoring does; soak is
-# off and backups are verified by hash. Prints for each turn and rung: seconds from the begin of the
-# rung's run to its end, of these etcd's own wait for the cluster version, raft no-ops, backup, the rest; and the longest
-# pause of the writes. At the end medians. Needs root (the lab).
+#   tests/bench/climb.sh [RUNS] 2.1.1 3.5.33     uses the v2 API, which 3.4 is configured to keep serving
+#
+# The first version is installed without quorate, as a systemd unit with flags, and gets health requests as from
+# monitoring. Soak is off and backups are verified by hash. For each run and rung, prints the total seconds, split into
+# etcd's wait for the cluster version, raft no-ops, backup and the rest, and the longest write stall. Ends with the
+# medians.
 QUORATE_PROFILE=release
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
@@ -20,7 +22,8 @@ need_root
 "$TESTS/fixtures/release-dir" "$RELEASES" 2.2.5 2.3.8 3.0.17 3.1.20 3.2.32 3.3.27 3.4.23 3.5.33 3.6.14 3.7.1
 start_lab 3
 
-# rungs TURN: a line for each run of the last apply, oldest first. The cluster version is what its last gate waits for.
+# rungs RUN: prints one line for each rung of the last apply, oldest first. The last gate is the wait for the cluster
+# version.
 rungs() {
   local journal begun ended
   for journal in "$SPEC"/.quorate/runs/*/journal.jsonl; do
@@ -45,7 +48,7 @@ for ((turn = 1; turn <= runs; turn++)); do
   "$TESTS/lab/remove-etcd" >/dev/null 2>&1 || true
   for host in h1 h2 h3; do on_host "$host" rm -rf /usr/local/lib/quorate </dev/null; done
   lab_etcd "$from"
-  # What the installation left for the shared disk to write would hold up the members.
+  # Flush the installation's pending writes to the shared disk, which would slow the members down.
   sync
   use_lab_spec "climb$turn" adopt 'soak = "0s"' 'verify = "hash"' "${more[@]}"
   # shellcheck disable=SC2153 # from etcd.env
@@ -56,13 +59,13 @@ for ((turn = 1; turn <= runs; turn++)); do
   run_expect 0 "${IN_NET[@]}" "$QUORATE" -chdir="$SPEC" apply -auto-approve -var "release=$to"
   took=$(awk -v a="$began" -v b="$EPOCHREALTIME" 'BEGIN { printf "%.1f", b - a }')
   stop_writer climb
-  echo "turn $turn: $from -> $to in $took s"
+  echo "run $turn: $from -> $to in $took s"
   echo "$took" >>"$WORK/totals"
   rungs "$turn" | tee -a "$WORK/rows"
 done
 
 echo
-echo "climb $from -> $to, three hosts, $runs runs, medians; seconds, stall in ms"
+echo "upgrade $from -> $to, three hosts, medians of $runs runs; seconds, stall in ms"
 printf '%-22s %8s %8s %8s %8s %8s %8s\n' rung all version no-ops backup ours stall
 awk '
   function median(key, n, i, j, t, v) {

@@ -1,7 +1,10 @@
 #!/usr/bin/env bash
-# How long `plan` takes for three hosts that it has no connection to, beside three plain logins by ssh at once, in turn:
-#   tests/bench/cold-plan.sh [TURNS]      21 by default; needs root (the lab)
-# The cluster has run for a while, and quorate has seen it once: what it read of files then it knows.
+# Compares `plan` on three hosts without open connections against three parallel ssh logins, alternating between the
+# two.
+#
+#   tests/bench/cold-plan.sh [RUNS]      default 21; needs root for the lab
+#
+# The cluster has been running for a while, and quorate has observed it once, so its file cache is warm.
 set -euo pipefail
 QUORATE_PROFILE=release
 # shellcheck source=tests/lib.sh
@@ -35,5 +38,5 @@ for ((turn = 1; turn <= turns; turn++)); do
   quorate plan -var release=3.1.20 >/dev/null
   took "$begin" >>"$WORK/plan"
 done
-printf 'plan of three cold hosts: %s s (median, slowest); three logins at once: %s s; %s turns\n' \
+printf 'plan on three cold hosts: %s s (median, slowest); three parallel logins: %s s; %s runs\n' \
   "$(median <"$WORK/plan")" "$(median <"$WORK/logins")" "$turns"

@@ -1,17 +1,17 @@
 #!/usr/bin/env bash
-# Every place at which the controller can die, on real etcd, one after the other:
+# Kills the controller at every possible point, one at a time, on real etcd.
+#
 #   tests/bench/crash-points.sh [upgrade|rollback|restore] [FIRST [STEP]]
-# An upgrade 3.1.20 -> 3.2.32, the way back with rollback points, and a restore, each
-# of three members as plain processes, is killed (SIGKILL)
-#   - each time it puts its journal on the disk, which it does before every effect and at
-#     the end: on the way into that call (by strace: the Nth of them), so after all that
-#     came before, and before all after;
-#   - after each line of its journal, as soon as that is seen;
-#   - in the middle of each effect: after half of the time that it takes.
-# Then the same command is run again and must finish; nothing that was acknowledged is
-# lost, all members hold the same. Every time it begins from the same folders. With
-# FIRST and STEP only every STEPth place. Takes an hour for all; prints a line a place,
-# and at the end how many there were. It is part of tests/run --full.
+#
+# The command is an upgrade from 3.1.20 to 3.2.32, a rollback to rollback points, or a restore, each on three plain
+# processes. It gets SIGKILL:
+# - on entering each journal sync, which happens before every effect and at the end (strace injects it at the Nth call);
+# - after each journal line, as soon as the line appears;
+# - halfway through each effect.
+#
+# The same command is then run again. It must finish with no acknowledged write lost and the same data on all members.
+# Every case starts from the same directories. FIRST and STEP select every STEPth point. All points take an hour. Prints
+# one line per point, and then the totals. Part of tests/run --full.
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
 # shellcheck source=tests/specs/lib.sh
@@ -24,7 +24,7 @@
 what=${1:-upgrade} first=${2:-1} step=${3:-1}
 command -v strace >/dev/null || fail "needs strace"
 
-# --- one command of each kind: how it is run, what is true when it has finished
+# --- Each command, and the check that must pass after it
 
 # shellcheck disable=SC2317 # called by name
 upgrade() { run_here apply -auto-approve -var release=3.2.32; }
@@ -32,7 +32,7 @@ upgraded() {
   at_version 3.2.32
   all_there "$HELD_V3"
 }
-# A run that was killed before its note is on the hosts has to be asked for the points again.
+# A run that was killed before writing its marker files needs -points again.
 rollback() { run_here rollback -points -auto-approve -var release=3.2.32; }
 rolled_back() {
   at_version 3.1.20
@@ -44,7 +44,7 @@ restored() {
   at_version 3.1.20
   as_of_backup "$HELD_V3" -
 }
-# What was there at the beginning is there, whatever came on top.
+# Checks that all initial keys are present, ignoring any later ones.
 all_there() {
   local member missing
   for member in m1 m2 m3; do
@@ -53,9 +53,9 @@ all_there() {
   done
 }
 
-# --- the folders that every place begins from
+# --- The directories that every case starts from
 
-# save: what is there now, while nothing runs.
+# Stops the cluster and saves its directories.
 save() {
   "$TESTS/cluster/stop" "$SPEC"
   rm -rf "$WORK/begin"
@@ -67,7 +67,7 @@ begin_again() {
   cp -a "$WORK/begin" "$SPEC"
   local member
   for member in m1 m2 m3; do start_by_hand "$member"; done
-  for member in m1 m2 m3; do wait_for 30 "$member answers" answers "$member"; done
+  for member in m1 m2 m3; do wait_for 30 "$member responds" answers "$member"; done
 }
 
 prepare() {
@@ -86,14 +86,14 @@ prepare() {
       write_after_v3
       command=restore_backup check=restored
       ;;
-    *) fail "upgrade, rollback or restore, not $what" ;;
+    *) fail "expected upgrade, rollback or restore, got $what" ;;
   esac
   save
 }
 
-# --- places
+# --- Crash points
 
-# run_here COMMAND...: under what $TRACE says, in the background; its process is $RUN.
+# run_here COMMAND...: runs quorate in the background under $TRACE, and sets $RUN to its pid.
 run_here() {
   "${TRACE[@]}" "$QUORATE" -chdir="$SPEC" "$@" >"$WORK/run" 2>&1 </dev/null &
   RUN=$!
@@ -104,17 +104,17 @@ await_end() {
   STATUS=0
   wait "$RUN" 2>/dev/null || STATUS=$?
 }
-# finished PLACE: the same command again; what must be true then.
+# finished POINT: runs the same command again and checks the result.
 finished() {
-  wait_for 60 "what it had begun on the hosts has ended" scripts_ended
+  wait_for 60 "the host scripts have exited" scripts_ended
   TRACE=()
   "$command"
   await_end
-  [[ $STATUS == 0 ]] || fail "$1: the next $command ended with $STATUS: $(tail -n 30 "$WORK/run")"
+  [[ $STATUS == 0 ]] || fail "$1: the next $command exited with $STATUS: $(tail -n 30 "$WORK/run")"
   "$check"
 }
 
-# Only the controller's own thread is traced: what it starts runs on.
+# Only the controller's main thread is traced, so its child processes keep running.
 at_each_sync() {
   local number
   for ((number = first; ; number += step)); do
@@ -124,36 +124,36 @@ at_each_sync() {
     "$command"
     await_end
     [[ $STATUS != 0 ]] || break
-    [[ $STATUS == 137 ]] || fail "sync $number: ended with $STATUS: $(tail -n 30 "$WORK/run")"
+    [[ $STATUS == 137 ]] || fail "sync $number: exited with $STATUS: $(tail -n 30 "$WORK/run")"
     echo "$what, at sync $number: $(last_line)"
     finished "sync $number"
     syncs=$((syncs + 1))
   done
 }
 last_line() {
-  if [[ $(journals) -gt $runs_before ]]; then tail -n 1 "$(journal)" | cut -c1-150; else echo "before its journal"; fi
+  if [[ $(journals) -gt $runs_before ]]; then tail -n 1 "$(journal)" | cut -c1-150; else echo "before the journal was created"; fi
 }
 
-# undisturbed: how many lines the journal of a run has that nobody kills ($lines), and in $WORK/effects for each effect
-# the line of its intent, and half of the seconds that it takes.
+# Runs the command without killing it. Sets $lines to the length of its journal, and writes each effect's intent line
+# and half its duration to $WORK/effects.
 undisturbed() {
-  # What is killed from here on is quorate itself, not what traces it.
+  # From here on, kill quorate itself and not a tracer.
   TRACE=()
   begin_again
   "$command"
   await_end
-  [[ $STATUS == 0 ]] || fail "undisturbed, it failed: $(tail "$WORK/run")"
+  [[ $STATUS == 0 ]] || fail "the uninterrupted run failed: $(tail "$WORK/run")"
   "$check"
   lines=$(wc -l <"$(journal)")
   jq -r 'select(.entry == "outcome") | "\(.seq - 1) \(.took_ms / 2000)"' "$(journal)" >"$WORK/effects"
 }
 
-# killed_after LINE SECONDS: so long after that line was written.
+# killed_after LINE SECONDS: kills the run SECONDS after it writes that journal line.
 killed_after() {
   begin_again
   runs_before=$(journals)
   "$command"
-  wait_for 90 "its journal" begun_or_ended "$runs_before"
+  wait_for 90 "the journal exists" begun_or_ended "$runs_before"
   journal_reaches "$RUN" "$1"
   [[ $2 == 0 ]] || sleep "$2"
   kill -9 "$RUN" 2>/dev/null || true
@@ -187,4 +187,4 @@ at_each_sync
 undisturbed
 after_each_line
 in_the_middle_of_each_effect
-echo "$what: killed at $syncs syncs of the journal, after $lines_tried of its lines and in the middle of $effects effects, finished each time, nothing lost"
+echo "$what: killed at $syncs journal syncs, after $lines_tried journal lines and during $effects effects; every rerun finished without data loss"

@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
-# A cluster with a lot of data: 3.1.20 -> 3.2.32 under a writing client, three plain
-# processes on this machine.
-#   tests/bench/large-data.sh [MEGABYTES]      1024 by default, in values of 1 MB
-# Nothing may fail for it: waits are long, and say so. Prints how long each effect took.
-# Needs some twelve times the data on the disk (TMPDIR).
+# Upgrades a cluster with a large database from 3.1.20 to 3.2.32 under a writing client, using three plain processes on
+# this machine.
+#
+#   tests/bench/large-data.sh [MEGABYTES]      default 1024, written as 1 MB values
+#
+# The size must not cause a failure: waits may be long, and are reported. Prints the duration of each effect. Needs
+# about twelve times the data size in TMPDIR.
 QUORATE_PROFILE=${QUORATE_PROFILE:-release}
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
@@ -28,7 +30,7 @@ echo "note: database of m1: $(($(stat -c %s "$SPEC/members/m1/data/member/snap/d
 start_writer large "$(endpoints)"
 began=$EPOCHREALTIME
 apply 3.2.32
-echo "note: upgraded in $(awk -v a="$began" -v b="$EPOCHREALTIME" 'BEGIN { printf "%.1f", b - a }') s, the plan after it included"
+echo "note: upgraded in $(awk -v a="$began" -v b="$EPOCHREALTIME" 'BEGIN { printf "%.1f", b - a }') s, including the final plan"
 stop_writer large
 jq -r 'select(.entry == "outcome" and .took_ms > 300) |
   "\(.took_ms) ms  \(.effect.effect) \(.effect.member // "") \(.effect.operation.type // "")"' "$(journal)"

@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
-# How long a member is away whose new binary is killed: three booted hosts, 3.1.20 ->
-# 3.2.32 under a writing client; the first member's new process gets SIGKILL while quorate
-# watches it (its soak). Measured until the member answers as healthy on its old binary:
+# Measures the downtime of a member whose new binary is killed. Upgrades three lab hosts from 3.1.20 to 3.2.32 under a
+# writing client, sends SIGKILL to the first member's new process during its soak, and measures until the member is
+# healthy on its old binary.
+#
 #   tests/bench/put-back.sh [RUNS]
-# Prints a line a run, and the median. Needs root (the lab).
+#
+# Prints one line per run, and the median. Needs root for the lab.
 QUORATE_PROFILE=release
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
@@ -20,19 +22,19 @@ answer() { "${IN_NET[@]}" curl -fsS -m 1 "http://10.77.0.1${1#h}:2379/$2" 2>/dev
 runs_new() { answer "$1" version | grep 3.2.32; }
 back() { answer "$1" version | grep 3.1.20 && answer "$1" health | grep true; }
 
-# one: kills the new binary of the member in hand; $AWAY is the milliseconds that it was away.
+# Kills the current member's new binary, and sets $AWAY to its downtime in milliseconds.
 one() {
   local host killed
   begin 3.2.32
-  wait_in_run "a new binary runs" at outcome start
+  wait_in_run "a new binary is running" at outcome start
   host=$(in_hand)
-  wait_in_run "$host serves" runs_new "$host"
+  wait_in_run "$host is serving" runs_new "$host"
   # shellcheck disable=SC2016 # the host expands it
   killed=$(on_host "$host" 'kill -KILL $(systemctl show -p MainPID --value etcd.service) && date +%s%N')
   wait_for 60 "$host is back on its old binary" back "$host"
   AWAY=$((($(date +%s%N) - killed) / 1000000))
   ended 1 "runs its old binary again"
-  assert_eq "$(put_back_members)" "$host" "members that were put back"
+  assert_eq "$(put_back_members)" "$host" "rolled-back members"
 }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32
@@ -44,7 +46,7 @@ sed -i 's/soak = "1s"/soak = "30s"/' "$SPEC/cluster.hcl"
 start_writer killed "$ENDPOINTS" "${WRITER_TLS[@]}"
 for ((turn = 1; turn <= runs; turn++)); do
   one
-  echo "away $AWAY ms" | tee -a "$WORK/rows"
+  echo "downtime $AWAY ms" | tee -a "$WORK/rows"
 done
 stop_writer killed
 cut -d' ' -f2 "$WORK/rows" | sort -n | awk '{ v[NR] = $1 }

@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
-# Compares quorate with a hand-written script and an Ansible playbook, in one run, on three real hosts:
+# Compares quorate with a hand-written script and an Ansible playbook on three lab hosts.
+#
 #   tests/bench/rolling-upgrade.sh [RUNS] [FROM TO]
-# Each turn: install FROM on the bare hosts, then the upgrade to TO under a writing
-# client, by the script, the playbook (both in tests/baseline; the playbook from 3.1 on)
-# and quorate in turn. Soak is off and backups are verified by hash; then once more with
-# quorate's default, to state what the test restore costs. Needs root (the lab).
-# Prints a table of medians; each run's figures stand in lines before it.
+#
+# Each run installs FROM on bare hosts and upgrades to TO under a writing client, once each with the script, the
+# playbook and quorate. The first two are in tests/baseline, and the playbook needs 3.1 or later. Soak is off and
+# backups are verified by hash. Quorate then runs again with its default verification, to measure the cost of the test
+# restore. Prints the figures of each run, then a table of medians. Needs root for the lab.
 set -euo pipefail
 QUORATE_PROFILE=release
 # shellcheck source=tests/lib.sh
@@ -26,16 +27,16 @@ start_lab 3
 
 median() { sort -n | awk '{ v[NR] = $1 } END { print NR % 2 ? v[(NR + 1) / 2] : (v[NR / 2] + v[NR / 2 + 1]) / 2 }'; }
 
-# install: the cluster as somebody else left it; ENDPOINTS and the like from its env file.
+# Installs the cluster without quorate, and loads ENDPOINTS and the other variables from its env file.
 install() {
   "$TESTS/lab/remove-etcd" >/dev/null 2>&1 || true
-  # What an earlier turn staged would spare this one the transfer.
+  # Remove binaries staged by an earlier run, which would save this run the transfer.
   local host
   while read -r host _; do on_host "$host" rm -rf /usr/local/lib/quorate </dev/null; done <"$LAB_DIR/hosts"
   lab_etcd "$from" >/dev/null
   # shellcheck source=/dev/null
   . "$LAB_DIR/etcd.env"
-  # The hosts share one disk: what the installation left for it to write would hold up the members in the middle of a turn.
+  # The hosts share one disk. Flush the installation's pending writes, which would slow the members down during a run.
   sync
 }
 
@@ -82,7 +83,7 @@ EOF
 
 net() { LAB_DIR=$LAB_DIR "$TESTS/lab/net" "$@"; }
 
-# under_writer NAME CMD...: runs CMD while a client writes; STALL is its longest stall.
+# under_writer NAME CMD...: runs CMD while a client writes, and sets STALL to the longest write stall.
 under_writer() {
   local out=$WORK/$1.writer
   shift
@@ -90,11 +91,11 @@ under_writer() {
   # shellcheck disable=SC2153 # from etcd.env
   net "$WRITER" --endpoints "$ENDPOINTS" "${WRITER_TLS[@]}" --stop-file "$WORK/stop" --ready-file "$WORK/ready" --out "$out" >"$out.log" 2>&1 &
   local writer=$!
-  wait_for 20 "the writer writes" test -e "$WORK/ready"
+  wait_for 20 "the writer's first write" test -e "$WORK/ready"
   "$@"
   sleep 0.5
   touch "$WORK/stop"
-  wait "$writer" || fail "the writer lost something: $(cat "$out.log")"
+  wait "$writer" || fail "the writer reported a loss: $(cat "$out.log")"
   rm -f "$WORK/ready"
   STALL=$(grep -o '"longest_stall_ms":[0-9.]*' "$out.log" | head -1 | cut -d: -f2)
 }
@@ -116,18 +117,18 @@ by_ansible() {
     -e "backup_file=$WORK/ansible-snapshot.db binary=$BINARY unit=$UNIT" >"$WORK/ansible" 2>&1 </dev/null ||
     fail "ansible: $(tail -n 20 "$WORK/ansible")"
   TOTAL=$(awk -v a="$begin" -v b="$EPOCHREALTIME" 'BEGIN { printf "%.3f", b - a }')
-  wait_for 20 "the cluster version moves" cluster_version_moved
+  wait_for 20 "the cluster version changes" cluster_version_moved
   MOVED=$(awk -v a="$begin" -v b="$EPOCHREALTIME" 'BEGIN { printf "%.3f", b - a }')
 }
 
-# TOTAL: until the last member was done; MOVED: until the run ended.
+# Sets TOTAL to the time until the last member was done, and MOVED to the time until the run ended.
 by_quorate() {
   local begin=$EPOCHREALTIME
   rm -f "$WORK/time"
   net /usr/bin/time -o "$WORK/time" -f '%M' "$QUORATE" -chdir="$WORK/spec" apply -auto-approve -json >"$WORK/events" 2>"$WORK/errors" ||
     fail "apply: $(tail -n 3 "$WORK/events" "$WORK/errors")"
   MOVED=$(awk -v a="$begin" -v b="$EPOCHREALTIME" 'BEGIN { printf "%.3f", b - a }')
-  # What etcd itself took to move the cluster version: the wait of the step that finishes the rung.
+  # The time that etcd took to change the cluster version is the wait of the step that finishes the rung.
   local run waited
   run=$(find "$WORK/spec/.quorate/runs" -name journal.jsonl)
   waited=$(jq --slurpfile plan "${run%/*}/plan.json" 'select(.entry == "step-done"
@@ -136,15 +137,15 @@ by_quorate() {
   MEMORY=$(tail -n 1 "$WORK/time")
 }
 
-# As somebody would: a plan is read first, and has the release in the cache then. All looks are timed, each with connections of
-# its own: the first one reads every binary, the others know them.
+# Plans first, as a user would, which also caches the release. Times each observation with fresh connections. The first
+# one hashes every binary, and the others use the cache.
 look() {
   local kind begin
-  # The members have just been started.
+  # The members have only just started.
   sleep 2
   for kind in first status plan; do
     begin=$EPOCHREALTIME
-    # A status that tells something ends with 2: another version is declared.
+    # status exits with 2 here, because a different version is declared.
     QUORATE_LOG=info net "$QUORATE" -chdir="$WORK/spec" "${kind/first/plan}" >/dev/null 2>"$WORK/looked" || [[ $? == 2 ]]
     echo "$kind $(awk -v a="$begin" -v b="$EPOCHREALTIME" 'BEGIN { printf "%.3f", b - a }')" | tee -a "$WORK/rows"
   done
@@ -182,15 +183,15 @@ for kind in "${kinds[@]}"; do
     script) label="hand-written script" ;;
     ansible) label="Ansible playbook" ;;
     quorate) label="quorate, backup by hash" ;;
-    restore) label="quorate, trial restore" ;;
+    restore) label="quorate, test restore" ;;
   esac
   memory=-
   [[ $kind == script || $kind == ansible ]] || memory=$(awk -v kb="$(column_max "$kind" 5)" 'BEGIN { printf "%.0f MB", kb / 1024 }')
   printf '%-34s %6.2f s %6.2f s %5.0f (%4.0f) ms %10s\n' "$label" "$(column_median "$kind" 2)" "$(column_median "$kind" 3)" \
     "$(column_median "$kind" 4)" "$(column_max "$kind" 4)" "$memory"
 done
-printf 'plan of three cold hosts: %.2f s (slowest %.2f s); the very first look, which reads all binaries: %.2f s\n' \
+printf 'plan on three cold hosts: %.2f s (slowest %.2f s); first observation, which hashes all binaries: %.2f s\n' \
   "$(column_median plan 2)" "$(column_max plan 2)" "$(column_median first 2)"
-printf 'status of them: %.2f s (slowest %.2f s)\n' "$(column_median status 2)" "$(column_max status 2)"
-printf 'exchanges with each host for a plan: %s\n' "$(sed -n 's/.*round_trips=//p' "$WORK/looked")"
+printf 'status: %.2f s (slowest %.2f s)\n' "$(column_median status 2)" "$(column_max status 2)"
+printf 'round trips per host for a plan: %s\n' "$(sed -n 's/.*round_trips=//p' "$WORK/looked")"
 awk -v q="$(column_median quorate 2)" -v s="$(column_median script 2)" 'BEGIN { printf "ratio quorate / script: %.2f\n", q / s }'

@@ -1,4 +1,4 @@
-//! What is kept of runs is looked at without a host.
+//! Stored records can be read without contacting a host.
 
 use super::*;
 
@@ -18,7 +18,7 @@ fn what_is_kept_can_be_looked_at_without_a_host_or_a_lock() {
     assert_eq!(json(&["unlock", "-json"])["state"], "free");
     for (args, hint) in [
         (&["runs", "show", "nothing"][..], "quorate runs"),
-        (&["runs", "show", "../x"], "there is no run"),
+        (&["runs", "show", "../x"], "does not exist"),
         (&["backup", "verify", "nothing"], "quorate backup list"),
         (&["clean"], "quorate clean -auto-approve"),
         (&["runs", "-cluster=other"], "no such cluster"),
@@ -30,7 +30,7 @@ fn what_is_kept_can_be_looked_at_without_a_host_or_a_lock() {
     }
 }
 
-/// Who looks at what was done, at night, need not know the variables that it was done with.
+/// A user who reviews past runs should not need their variable values.
 #[test]
 fn runs_are_told_without_the_values_of_variables() {
     let folder = Folder::new();
@@ -62,9 +62,9 @@ fn the_report_of_a_run_is_one_private_file() {
     .unwrap();
     let output = run(&folder, &["report"]);
     assert_code(&output, 1);
-    assert!(stderr(&output).contains("there is no run yet"), "{}", stderr(&output));
+    assert!(stderr(&output).contains("no runs have been recorded yet"), "{}", stderr(&output));
 
-    assert!(!folder.path().join(".quorate").exists(), "who only looks makes nothing");
+    assert!(!folder.path().join(".quorate").exists(), "a read-only command creates nothing");
     let state = quorate::state::State::at(&folder.path().join(".quorate"));
     let plan = upgrade_plan();
     let kept = state.begin_run_as("20260102T150405Z-7f3a", &plan).unwrap();
@@ -89,7 +89,7 @@ fn the_report_of_a_run_is_one_private_file() {
     let size = fs::metadata(folder.path().join("r.html")).unwrap().len();
     assert_eq!((&json["type"], &json["path"], &json["bytes"]), (&"report".into(), &"r.html".into(), &size.into()));
     assert!(!kept.dir.join("report.html").exists());
-    for (args, word) in [(&["report", "nothing"][..], "there is no run"), (&["report", "-out=."], "a folder")] {
+    for (args, word) in [(&["report", "nothing"][..], "does not exist"), (&["report", "-out=."], "a folder")] {
         let output = run(&folder, args);
         assert_code(&output, 1);
         assert!(stderr(&output).contains(word), "{}", stderr(&output));

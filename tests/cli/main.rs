@@ -1,4 +1,4 @@
-//! The built program from outside: arguments, exit codes, streams.
+//! Black-box tests of the built program: arguments, exit codes and output streams.
 
 mod kept;
 mod plans;
@@ -64,7 +64,7 @@ impl Folder {
     }
 }
 
-/// Quorate in a folder of its own, with an environment that says nothing.
+/// Returns a quorate command that runs in the directory, with a neutral environment.
 fn quorate(folder: &Folder) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_quorate"));
     command.current_dir(folder.path()).stdin(Stdio::null());
@@ -82,7 +82,7 @@ fn run(folder: &Folder, args: &[&str]) -> Output {
     output
 }
 
-/// Every line of JSON is as docs/reference/schema says.
+/// Checks every line of JSON against docs/reference/schema.
 #[track_caller]
 fn hold_to_schemas(output: &Output) {
     for line in stdout(output).lines() {
@@ -122,7 +122,7 @@ fn help_and_version_are_no_errors() {
         let output = run(&folder, args);
         assert_code(&output, 0);
         assert!(!output.stdout.is_empty() && output.stderr.is_empty(), "{args:?}");
-        // Options as the documents write them.
+        // Options are shown with one dash, as in the documentation.
         assert!(!stdout(&output).contains(" --"), "{args:?}: {}", stdout(&output));
     }
     assert_eq!(stdout(&run(&folder, &["version"])), format!("quorate {}\n", env!("CARGO_PKG_VERSION")));
@@ -130,7 +130,7 @@ fn help_and_version_are_no_errors() {
     assert_eq!((&json["type"], &json["plan_format"]), (&"version".into(), &plan::model::PLAN_FORMAT.into()));
 }
 
-/// A member on this machine that is not there, in a spec that `fmt` would change.
+/// A spec with an absent local member, which `fmt` would also reformat.
 const ABSENT: &str = r#"cluster "test" {
   version="3.2.32"
 
@@ -144,7 +144,7 @@ const ABSENT: &str = r#"cluster "test" {
 }
 "#;
 
-/// Those of signals need a run; scripts of tests/real look at them (18-approval, 20-locks, 51-controller-faults).
+/// The signal codes need a run, so scripts in tests/real check them (18-approval, 20-locks, 51-controller-faults).
 #[test]
 fn commands_end_with_the_codes_of_the_table() {
     let folder = Folder::new();
@@ -174,9 +174,9 @@ fn every_kind_of_name_is_explained() {
         ("one-leader", "all members see one leader"),
         ("caught-up", "raft index"),
         ("3.1-3.2", "requirements"),
-        ("enable-v2", "known to"),
+        ("enable-v2", "versions"),
         ("leader-last", "Followers"),
-        ("certificate-lasts", "held to by drift"),
+        ("certificate-lasts", "checked by drift"),
     ] {
         let output = run(&folder, &["explain", name]);
         assert_code(&output, 0);
@@ -204,7 +204,7 @@ fn wrong_usage_ends_with_1_and_a_hint() {
         (&["plan", "-detailed-exit-code"], "did you mean -detailed-exitcode?"),
         (&["plan", "-ot=x"], "did you mean -out?"),
         (&["plan", "--no-such-thing"], "quorate plan has no option \"-no-such-thing\""),
-        (&["apply", "a.plan", "b.plan"], "quorate apply does not take \"b.plan\""),
+        (&["apply", "a.plan", "b.plan"], "quorate apply does not accept the argument \"b.plan\""),
         (&["completion", "tcsh"], "bash, zsh and fish"),
         (&["plan", "-target=m1"], "Fix: a cluster is taken from version to version as a whole"),
         (&["show"], "FILE"),
@@ -212,18 +212,18 @@ fn wrong_usage_ends_with_1_and_a_hint() {
         (&["plan", "-json=yes"], "-json takes no value"),
         (&["apply", "a.plan", "-cluster=b"], "cannot be used with"),
         (&["apply", "a.plan", "-until=3.4"], "cannot be used with"),
-        (&["apply", "-until=3.4.23"], "a minor is meant"),
-        (&["plan", "-rollback", "-until=3.4"], "-until is of the way up"),
+        (&["apply", "-until=3.4.23"], "expected a minor version"),
+        (&["plan", "-rollback", "-until=3.4"], "-until cannot be used with -rollback"),
         (&["explain", "one-leder"], "did you mean one-leader?"),
         (&["explain", "binary-of-relase"], "did you mean binary-of-release?"),
         (&["drift", "-json", "-markdown"], "cannot be used with"),
         (&["drift", "-listen=127.0.0.1:1"], "-every"),
-        (&["import"], "no host is named"),
+        (&["import"], "no host given"),
         (&["import", "m1=-oProxyCommand=x"], "names no host"),
         (&["import", "-local", "10.0.0.11"], "cannot be used with"),
         (&["import", "-name=a b", "10.0.0.11"], "a b"),
-        (&["drift", "-every=10ms"], "is the least"),
-        (&["drift", "-every=1m", "-listen=9799"], "an address and a port are meant"),
+        (&["drift", "-every=10ms"], "must be at least"),
+        (&["drift", "-every=1m", "-listen=9799"], "expected an address and a port"),
         (&["drift", "-every=1m", "-junit=x"], "cannot be used with"),
         (&["explain", "one-leader", "-modules=nowhere"], "nowhere"),
         (&["-chdir=nowhere", "plan"], "nowhere"),
@@ -232,14 +232,14 @@ fn wrong_usage_ends_with_1_and_a_hint() {
     ] {
         let output = run(&folder, args);
         assert_code(&output, 1);
-        // Who asked for JSON gets the error as that.
+        // With `-json`, the error is JSON on standard output.
         let said = if args.contains(&"-json") { stdout(&output) } else { stderr(&output) };
         assert_eq!(output.stdout.is_empty(), !args.contains(&"-json"), "{args:?}: {}", stdout(&output));
         assert!(said.contains(hint), "{args:?}: {said}");
     }
 }
 
-/// A look that sees no host knows nothing: no drift is not what it may say, in any form.
+/// A check that reaches no host must not report "no drift" in any output format.
 #[test]
 fn where_no_host_can_be_looked_at_status_and_drift_are_errors() {
     let folder = Folder::new();
@@ -251,7 +251,7 @@ fn where_no_host_can_be_looked_at_status_and_drift_are_errors() {
         assert_code(&output, 1);
         assert!(output.stdout.is_empty(), "{}", stdout(&output));
         let said = stderr(&output).split_whitespace().collect::<Vec<_>>().join(" ");
-        assert!(said.contains("no host of cluster prod can be looked at: m1:") && said.contains("Fix:"), "{said}");
+        assert!(said.contains("cannot check any host of cluster prod: m1:") && said.contains("Fix:"), "{said}");
     }
     assert!(std::fs::read_to_string(folder.path().join("drift.xml")).unwrap().contains("errors=\"1\""));
     let output = run(&folder, &["drift", "-json", "-prometheus=drift.prom"]);
@@ -275,12 +275,12 @@ fn a_text_that_could_not_be_written_is_no_success() {
         let output = quorate(&folder).args(args).stdout(full).output().unwrap();
         assert_code(&output, 1);
         assert!(
-            stderr(&output).contains("standard output cannot be written: No space left"),
+            stderr(&output).contains("cannot write to standard output: No space left"),
             "{args:?}: {}",
             stderr(&output)
         );
     }
-    // Who reads no further wants no more.
+    // A closed pipe is not an error.
     let mut child =
         quorate(&folder).args(["show", &file]).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
     drop(child.stdout.take());

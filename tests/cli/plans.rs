@@ -1,4 +1,4 @@
-//! Saved plans, and what is asked before one is carried out.
+//! Saved plans, and approval before applying.
 
 use super::*;
 
@@ -8,7 +8,7 @@ fn a_saved_plan_takes_no_variables() {
     let file = folder.saved_plan().display().to_string();
     let output = run(&folder, &["apply", &file, "-var", "x=1"]);
     assert_code(&output, 1);
-    assert!(stderr(&output).contains("a saved plan holds the values of its variables"), "{}", stderr(&output));
+    assert!(stderr(&output).contains("cannot be used with a saved plan"), "{}", stderr(&output));
 }
 
 #[test]
@@ -31,11 +31,11 @@ fn apply_asks_nobody_where_nobody_is() {
     assert_code(&output, 1);
     let said = stderr(&output).split_whitespace().collect::<Vec<_>>().join(" ");
     assert!(said.contains("not a terminal"), "{said}");
-    // With what was given: without it, something else would be planned.
+    // The hint repeats the variables, because the plan would differ without them.
     assert!(said.contains("`quorate apply -var etcd_version=3.2.32 -auto-approve`"), "{said}");
 }
 
-/// Without its limit, or its backup, the command that is advised would do something else.
+/// Without its `-until` or its backup, the suggested command would do something different.
 #[test]
 fn what_is_advised_without_a_question_is_what_was_asked_for() {
     let folder = Folder::new();
@@ -86,7 +86,7 @@ fn a_saved_plan_is_written_for_a_pull_request_and_drawn() {
         let said = stdout(&output) + &stderr(&output);
         assert!(said.contains("cannot be used with"), "{said}");
     }
-    // Without a file it plans, and there is no spec.
+    // Without a file, `graph` makes a plan, which fails because there is no spec.
     let output = run(&folder, &["graph"]);
     assert_code(&output, 1);
     assert!(stdout(&output).is_empty() && stderr(&output).contains(".hcl"), "{}", stderr(&output));

@@ -1,4 +1,4 @@
-//! Specs: validated, formatted, and with modules of the user's own.
+//! Validating and formatting specs, and custom modules.
 
 use super::*;
 
@@ -9,7 +9,7 @@ fn only_files_are_formatted() {
     std::os::unix::fs::symlink("/dev/full", &link).unwrap();
     let output = run(&folder, &["fmt", "full.hcl"]);
     assert_code(&output, 1);
-    assert!(stderr(&output).contains("it is no file"), "{}", stderr(&output));
+    assert!(stderr(&output).contains("is not a regular file"), "{}", stderr(&output));
     assert!(link.is_symlink());
 }
 
@@ -26,7 +26,7 @@ fn a_spec_is_validated_with_its_variables() {
     let json: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
     assert_eq!((&json["type"], &json["valid"]), (&"diagnostics".into(), &true.into()));
 
-    // What has no value yet is not wrong, as in Terraform.
+    // As in Terraform, an unset variable is not a validation error.
     let without = run(&folder, &["validate"]);
     assert_code(&without, 0);
     assert!(stdout(&without).contains("What is made of it was not checked."), "{}", stdout(&without));
@@ -47,7 +47,7 @@ fn a_spec_is_validated_with_its_variables() {
     assert!(said.contains("NAME=VALUE") && !said.contains("hunter2"), "{said}");
 }
 
-/// Whatever a command ends with, it says where to read on, and there is something to read.
+/// Every error ends with a pointer to a rule, and `explain` describes that rule.
 #[test]
 fn every_error_names_a_rule_that_explain_knows() {
     let folder = Folder::new();
@@ -164,7 +164,7 @@ fn of_two_clusters_one_must_be_named() {
     }
 }
 
-/// What users copy from is right, and laid out as `fmt` does.
+/// The examples that users copy are valid and formatted.
 #[test]
 fn every_example_is_a_valid_spec_in_the_usual_form() {
     let examples = Path::new(env!("CARGO_MANIFEST_DIR")).join("examples");
@@ -185,7 +185,7 @@ fn every_example_is_a_valid_spec_in_the_usual_form() {
     assert_eq!(names, ["adopt-ssh", "create-systemd", "drift", "quickstart", "tls"]);
 }
 
-/// A spec of one member that is not there, with a folder of the user's own.
+/// Plans a spec with one absent member and a custom modules directory.
 fn with_modules(folder: &Folder, modules: &str) -> Output {
     let spec = format!(
         "quorate {{\n  modules = \"{modules}\"\n}}\ncluster \"c\" {{\n  version = \"3.2.32\"\n  connection \"local\" {{}}\n  \
@@ -211,7 +211,7 @@ fn knowledge_of_the_users_own_is_what_plans_are_made_from() {
     let said = stdout(&output) + &stderr(&output);
     assert!(said.contains("release-known") && said.contains("It ate our homework"), "{said}");
 
-    // Without it, the same spec has only the release to find.
+    // Without the custom defect, the only problem is the missing release.
     std::fs::remove_file(etcd.join("releases.hcl")).unwrap();
     let output = with_modules(&folder, "./own");
     let said = stdout(&output) + &stderr(&output);
@@ -231,9 +231,9 @@ fn a_folder_of_modules_that_is_wrong_is_named_with_what_to_do() {
     let said = stderr(&with_modules(&folder, "own"));
     assert!(said.contains("mine.hcl") && said.contains("Fix: "), "{said}");
 
-    // The folder of the knowledge itself, one too deep: nothing in it would be read.
+    // The path is one level too deep, so none of its files would be read.
     let said = stderr(&with_modules(&folder, "own/etcd"));
-    assert!(said.contains("own/etcd") && said.contains("neither a folder") && said.contains("Fix: "), "{said}");
+    assert!(said.contains("own/etcd") && said.contains("subdirectory") && said.contains("Fix: "), "{said}");
 }
 
 #[test]
@@ -273,7 +273,7 @@ fn options_are_held_against_the_declared_version() {
     assert!(unknown.contains("A member that is made with it does"), "{unknown}");
 }
 
-/// As `-var-file=<(sops -d secrets.hclvars)` gives them; a command reads its values more than once.
+/// Covers `-var-file=<(sops -d secrets.hclvars)`. A command reads its values more than once.
 #[test]
 fn variable_values_come_through_a_pipe() {
     let folder = Folder::new();
@@ -295,7 +295,7 @@ fn a_value_that_etcd_refuses_is_told_by_validate() {
     let said = stderr(&run(&folder, &["validate", "-var=etcd_version=3.5.33"]));
     assert!(said.contains("Value that etcd refuses") && said.contains("warn, not warning"), "{said}");
 
-    // An option that no version has could be one of a build of its own, where members are somebody else's.
+    // Adopted members may run a custom build, with an option that no known version has.
     let settings = "  settings = {\n    \"db-limit\" = \"5\"\n  }\n";
     let spec = SPEC.replacen("\n  member", &format!("\n{settings}  member"), 1);
     std::fs::write(folder.path().join("main.hcl"), &spec).unwrap();

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# What the cluster scripts share. A cluster is one folder; its file `members`
-# has a line for each: NAME PID CLIENT_PORT PEER_PORT. Sourced, never run.
+# Shared helpers for the cluster scripts, to be sourced. A cluster is one directory, whose `members` file has a line for
+# each member: NAME PID CLIENT_PORT PEER_PORT.
 
 cluster_say() { echo "cluster: $*" >&2; }
 cluster_die() {
@@ -24,7 +24,7 @@ cluster_member() {
     cluster_die "no member $2 in $1"
 }
 
-# Whether PID is still the etcd that was started for DIR: a pid can be reused.
+# Succeeds if PID is still the etcd that was started for DIR, since pids can be reused.
 cluster_runs() {
   local pid=$1 dir=$2
   [[ $(readlink "/proc/$pid/cwd" 2>/dev/null) == "$(cd "$dir" && pwd -P)"/* ]]

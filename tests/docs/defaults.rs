@@ -1,4 +1,4 @@
-//! Defaults on the page of the spec are those of the reader: who writes one down declares the same as who leaves it out.
+//! Checks the defaults in the spec reference against the loader: setting a documented default must equal omitting it.
 
 use std::fs;
 
@@ -7,13 +7,13 @@ use quorate::spec::{Inputs, load};
 use crate::pages::root;
 
 struct Row {
-    /// The block that it stands in: `rollout`, `connection "ssh"`.
+    /// The enclosing block, such as `rollout` or `connection "ssh"`.
     block: String,
     attribute: String,
     default: String,
 }
 
-/// Rows of tables below a heading of a block inside `cluster`, whose third cell is a value as a spec would have it.
+/// Returns the table rows whose third cell is a literal spec value, from the sections on the blocks inside `cluster`.
 fn rows() -> Vec<Row> {
     let page = fs::read_to_string(root().join("docs/reference/spec.md")).unwrap();
     let (mut block, mut found) = (String::new(), Vec::new());
@@ -36,21 +36,21 @@ fn rows() -> Vec<Row> {
     found
 }
 
-/// What a spec with this block declares.
+/// Returns the cluster that a spec with this block declares.
 fn declared(block: &str) -> String {
     let folder = tempfile::tempdir().unwrap();
     let member = if block.starts_with("member") { "" } else { "  member \"m1\" { address = \"10.0.0.11\" }\n" };
     let spec = format!("cluster \"prod\" {{\n  version = \"3.5.33\"\n{member}  {block}\n}}\n");
     fs::write(folder.path().join("cluster.hcl"), &spec).unwrap();
     let loaded = load(folder.path(), &Inputs::default()).unwrap_or_else(|error| panic!("{error}\n{spec}"));
-    // Paths below the folder are the same wherever that is.
+    // Make the paths independent of the temporary directory.
     format!("{:?}", loaded.spec.clusters[0]).replace(folder.path().to_str().unwrap(), ".")
 }
 
 #[test]
 fn who_writes_a_default_down_declares_the_same_as_who_leaves_it_out() {
     let rows = rows();
-    assert!(rows.len() > 18, "only {} defaults were found: are they read?", rows.len());
+    assert!(rows.len() > 18, "found only {} defaults; the parser may be broken", rows.len());
     for Row { block, attribute, default } in rows {
         let fixed = match block.as_str() {
             "member \"NAME\"" => continue,

@@ -1,10 +1,10 @@
-//! Every command line of quorate in the documents is one that quorate understands.
+//! Checks that every quorate command line in the documentation parses.
 
 use std::ffi::OsString;
 
 use crate::pages::{Code, pages};
 
-/// The words of a line as a shell would give them, up to what is no argument any more: a pipe, a redirection, `&&`.
+/// Splits a line into words like a shell, stopping at a pipe, a redirection or `&&`.
 fn words(line: &str) -> Vec<String> {
     let (mut words, mut word, mut quote) = (Vec::new(), String::new(), None);
     let mut begun = false;
@@ -38,7 +38,7 @@ fn words(line: &str) -> Vec<String> {
     words
 }
 
-/// Where `quorate` is what is called: at the begin, after a prompt, variables, `sudo`, a pipe or `run:`.
+/// Finds the invocations of `quorate`: at the start, or after a prompt, variables, `sudo`, a pipe or `run:`.
 fn calls(line: &str) -> Vec<&str> {
     let mut found = Vec::new();
     for (at, _) in line.match_indices("quorate ") {
@@ -56,7 +56,7 @@ fn calls(line: &str) -> Vec<&str> {
     found
 }
 
-/// Ways of writing what may be left out: `quorate runs show ID|all [-json] …`.
+/// Returns whether the line is a synopsis, such as `quorate runs show ID|all [-json] …`.
 fn is_synopsis(line: &str) -> bool {
     line.contains(['[', '{']) || line.contains("|all") || line.contains("HOST...") || line.contains("bash|zsh")
 }
@@ -73,7 +73,7 @@ fn lines(code: &Code) -> Vec<String> {
         .collect()
 }
 
-/// A sentence may name a command, `quorate restore`, without what it needs.
+/// A sentence may mention a command, such as `quorate restore`, without its required arguments.
 fn is_only_named(code: &Code, error: &clap::Error) -> bool {
     !code.block && error.kind() == clap::error::ErrorKind::MissingRequiredArgument
 }
@@ -84,7 +84,7 @@ fn fault(line: &str) -> Option<clap::Error> {
     parsed.err().filter(clap::Error::use_stderr)
 }
 
-/// `quorate COMMAND -h`, and what names no command at all: `quorate -V`.
+/// Matches `quorate COMMAND -h`, and lines without a command, such as `quorate -V`.
 fn names_no_command(line: &str) -> bool {
     let words: Vec<&str> = line.split(' ').collect();
     words.contains(&"COMMAND") || words.len() < 3 && words[1].starts_with('-')
@@ -103,7 +103,7 @@ fn every_command_line_in_the_documents_is_understood() {
         }
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
-    assert!(seen > 150, "only {seen} command lines were found: are they read?");
+    assert!(seen > 150, "found only {seen} command lines; the parser may be broken");
 }
 
 #[test]

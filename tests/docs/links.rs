@@ -1,10 +1,10 @@
-//! Every relative link leads to a file that is there, and to a heading in it.
+//! Checks that every relative link points to an existing file and heading.
 
 use std::path::{Component, Path, PathBuf};
 
 use crate::pages::{Page, pages, root};
 
-/// `docs/how-to/../spec.md` as `docs/spec.md`; none where it leads out of the repository.
+/// Normalizes `docs/how-to/../spec.md` to `docs/spec.md`. Returns `None` if the path leaves the repository.
 fn tidy(path: &Path) -> Option<PathBuf> {
     let mut tidy = PathBuf::new();
     for part in path.components() {
@@ -21,22 +21,22 @@ fn is_of_the_web(link: &str) -> bool {
     ["https://", "http://", "mailto:"].iter().any(|scheme| link.starts_with(scheme))
 }
 
-/// What is wrong with a link of this page.
+/// Returns the problem with a link on this page, if any.
 fn fault(link: &str, page: &Page, all: &[Page]) -> Option<String> {
     let (path, anchor) = link.split_once('#').map_or((link, None), |(path, anchor)| (path, Some(anchor)));
     let target = match path {
         "" => PathBuf::from(&page.name),
         path => match tidy(&Path::new(&page.name).parent()?.join(path)) {
             Some(target) => target,
-            None => return Some("leads out of the repository".to_owned()),
+            None => return Some("points outside the repository".to_owned()),
         },
     };
     if !root().join(&target).exists() {
-        return Some(format!("there is no {}", target.display()));
+        return Some(format!("{} does not exist", target.display()));
     }
     let anchor = anchor?;
     let Some(page) = all.iter().find(|page| Path::new(&page.name) == target) else {
-        return Some(format!("{} is no page with headings", target.display()));
+        return Some(format!("{} is not a page with headings", target.display()));
     };
     (!page.anchors().iter().any(|known| known == anchor)).then(|| format!("{} has no heading {anchor}", page.name))
 }
@@ -52,8 +52,8 @@ fn every_link_leads_somewhere() {
             wrong.extend(fault(&link, page, &all).map(|why| format!("{}:{line}: {link}: {why}", page.name)));
         }
     }
-    assert!(wrong.is_empty(), "links that lead nowhere:\n{}", wrong.join("\n"));
-    assert!(seen > 80, "only {seen} links were found: are they read?");
+    assert!(wrong.is_empty(), "broken links:\n{}", wrong.join("\n"));
+    assert!(seen > 80, "found only {seen} links; the parser may be broken");
 }
 
 #[test]

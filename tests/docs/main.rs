@@ -1,5 +1,4 @@
-//! What README and docs say is true: links lead somewhere, command lines are understood, specs are valid, and what is
-//! made from the code is current.
+//! Checks the README and docs: links resolve, command lines parse, specs are valid, and generated pages are current.
 
 mod defaults;
 mod lines;

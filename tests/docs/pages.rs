@@ -1,21 +1,21 @@
-//! The pages that people read, and what stands on them.
+//! Loads the documentation pages and extracts their links, headings and code.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use pulldown_cmark::{CodeBlockKind, Event, Options, Parser, Tag, TagEnd};
 
-/// One file of Markdown.
+/// A Markdown file.
 pub struct Page {
-    /// From the root of the repository.
+    /// The path from the repository root.
     pub name: String,
     pub text: String,
 }
 
-/// A block of code, or code in a sentence.
+/// A code block or inline code.
 pub struct Code {
     pub line: usize,
-    /// What stands after the fence; empty for code that is indented or in a sentence.
+    /// The fence's info string. Empty for indented or inline code.
     pub language: String,
     pub text: String,
     pub block: bool,
@@ -25,7 +25,7 @@ pub fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
 }
 
-/// README, CHANGELOG, CONTRIBUTING, and all below docs, examples and tests but what is no page.
+/// Returns the READMEs, CHANGELOG, CONTRIBUTING, and every Markdown file under docs and examples.
 pub fn pages() -> Vec<Page> {
     let mut paths = Vec::new();
     for name in ["README.md", "CHANGELOG.md", "CONTRIBUTING.md", "tests/README.md"] {
@@ -64,7 +64,7 @@ impl Page {
         self.text[..place].lines().count().max(1)
     }
 
-    /// Where links lead, each with its line.
+    /// Returns each link's line and target.
     pub fn links(&self) -> Vec<(usize, String)> {
         self.events()
             .filter_map(|(event, range)| match event {
@@ -76,7 +76,7 @@ impl Page {
             .collect()
     }
 
-    /// The names by which GitHub lets a link lead to each heading.
+    /// Returns GitHub's anchor for each heading.
     pub fn anchors(&self) -> Vec<String> {
         let mut anchors: Vec<String> = Vec::new();
         let mut heading: Option<String> = None;
@@ -99,7 +99,7 @@ impl Page {
         anchors
     }
 
-    /// All code on the page.
+    /// Returns all code on the page.
     pub fn code(&self) -> Vec<Code> {
         let mut found: Vec<Code> = Vec::new();
         let mut block: Option<Code> = None;

@@ -1,18 +1,18 @@
-//! Every piece of a spec in the documents is valid: whole ones as they are, parts put into a whole one.
+//! Checks that every spec in the documentation is valid. Fragments are first wrapped in a complete spec.
 
 use std::path::Path;
 use std::process::{Command, Stdio};
 
 use crate::pages::{Code, Page, pages};
 
-/// What a part of a cluster is put into.
+/// The wrapper for a fragment of a cluster block.
 const CLUSTER: &str = "cluster \"prod\" {\n  @\n}\n";
 const VERSION: &str = "version = \"3.5.33\"\n";
 const MEMBERS: &str = "member \"m1\" { address = \"10.0.0.11\" }\n";
-/// What stands beside clusters.
+/// The top-level blocks.
 const OUTERMOST: [&str; 4] = ["variable ", "locals ", "quorate ", "cluster "];
 
-/// A spec out of a piece of one: what is left out there (`…`) is left out here, what is missing for a whole is added.
+/// Builds a complete spec from a fragment, by dropping `…` lines and adding whatever is missing.
 fn whole(piece: &str) -> String {
     let piece: String = piece.lines().filter(|line| line.trim() != "…").map(|line| format!("{line}\n")).collect();
     let begins = |word: &str| piece.lines().any(|line| line.starts_with(word));
@@ -49,7 +49,7 @@ fn variables(text: &str) -> Vec<String> {
         .collect()
 }
 
-/// Errors, and warnings as well.
+/// Returns the validation output if there are errors or warnings.
 fn fault(spec: &str, folder: &Path) -> Option<String> {
     std::fs::write(folder.join("cluster.hcl"), spec).unwrap();
     std::fs::create_dir_all(folder.join("modules/etcd")).unwrap();
@@ -81,7 +81,7 @@ fn every_spec_in_the_documents_is_valid() {
         }
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n\n"));
-    assert!(seen > 12, "only {seen} specs were found: are they read?");
+    assert!(seen > 12, "found only {seen} specs; the parser may be broken");
 }
 
 #[test]
@@ -97,7 +97,7 @@ fn every_example_is_valid() {
     assert!(seen > 3);
 }
 
-/// What looks like a spec and is not marked as one would never be looked at.
+/// A spec in a block that is not marked as `hcl` would never be validated.
 #[test]
 fn no_spec_in_the_documents_goes_unmarked() {
     let blocks =
@@ -125,7 +125,7 @@ fn facts_in_the_documents_are_as_the_knowledge_has_them() {
             for block in body.blocks() {
                 let label = block.labels.first().unwrap().as_str();
                 let knowledge = quorate::knowledge::Knowledge::load(None).unwrap();
-                assert!(knowledge.explain(label).is_some(), "{}:{}: {label} is not known", page.name, code.line);
+                assert!(knowledge.explain(label).is_some(), "{}:{}: unknown fact {label}", page.name, code.line);
                 seen += 1;
             }
         }

@@ -7,22 +7,24 @@ use std::sync::{Mutex, PoisonError};
 
 use serde_json::Value;
 
-/// The schemas that were asked for already. They are many, and a test needs few.
+/// The schemas compiled so far. They are compiled lazily, because a test needs only a few of them.
 static COMPILED: Mutex<BTreeMap<String, (boon::Schemas, boon::SchemaIndex)>> = Mutex::new(BTreeMap::new());
 
-/// What is wrong with an object, by the schema of its `type`.
-#[allow(dead_code, reason = "not all that include this file have such objects")]
+/// Validates an object against the schema that its `type` names, and returns any violation.
+#[allow(dead_code, reason = "not every crate that includes this file has such objects")]
 pub fn fault(value: &Value) -> Option<String> {
     let Some(name) = value.get("type").and_then(Value::as_str) else { return Some("it has no type".to_owned()) };
     fault_by(name, value)
 }
 
-/// What is wrong with an object, by the schema of that name.
+/// Validates an object against the named schema, and returns any violation.
 pub fn fault_by(name: &str, value: &Value) -> Option<String> {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("docs/reference/schema/{name}.json"));
     let mut compiled = COMPILED.lock().unwrap_or_else(PoisonError::into_inner);
     if !compiled.contains_key(name) {
-        let Ok(text) = std::fs::read_to_string(&path) else { return Some(format!("there is no {}", path.display())) };
+        let Ok(text) = std::fs::read_to_string(&path) else {
+            return Some(format!("{} does not exist", path.display()));
+        };
         compiled.insert(name.to_owned(), compile(&text, name));
     }
     let (schemas, index) = &compiled[name];

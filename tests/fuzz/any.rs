@@ -1,4 +1,4 @@
-//! All targets in one program, for short runs: which one it is says its own name, a link to it.
+//! All fuzz targets in one binary, for short runs. The name of the link that runs it selects the target.
 #![no_main]
 
 use std::sync::OnceLock;
@@ -10,6 +10,6 @@ libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
         let program = std::env::args().next().unwrap_or_default();
         let name = program.rsplit('/').next().unwrap_or_default();
         let found = quorate::fuzzing::TARGETS.iter().find(|(target, _)| *target == name);
-        found.unwrap_or_else(|| panic!("{name:?} is no target")).1
+        found.unwrap_or_else(|| panic!("unknown target {name:?}")).1
     })(bytes);
 });

@@ -1,11 +1,11 @@
 # shellcheck shell=bash
-# What the lab scripts share: where a lab's things are, how to run in it.
-# A lab is one folder, LAB_DIR. Sourced, never run.
+# Shared helpers for the lab scripts, to be sourced: paths, and running commands in a lab. A lab is one directory,
+# LAB_DIR.
 
-lab_dir=${LAB_DIR:?LAB_DIR names the folder of the lab}
+lab_dir=${LAB_DIR:?set LAB_DIR to the lab directory}
 mkdir -p "$lab_dir"
 lab_dir=$(cd "$lab_dir" && pwd -P)
-# Short, and different for each folder: interface names have 15 characters.
+# Unique for each directory, and short because interface names are limited to 15 characters.
 lab_id=q$(printf '%s' "$lab_dir" | sha256sum | cut -c1-6)
 # shellcheck disable=SC2034 # used by the scripts that source this
 lab_cache=${QUORATE_LAB_CACHE:-${XDG_CACHE_HOME:-${HOME:?HOME is not set}/.cache}/quorate-lab}
@@ -17,14 +17,14 @@ lab_die() {
 }
 
 lab_needs_root() {
-  [[ $(id -u) == 0 ]] || lab_die "needs root: it boots machines with systemd-nspawn"
+  [[ $(id -u) == 0 ]] || lab_die "needs root to boot machines with systemd-nspawn"
 }
 
-# lab_needs_tools: installs what is missing. Where several labs begin at once, the first does it for all.
+# Installs missing packages. If several labs start at once, the first one installs them for all.
 lab_needs_tools() {
   [[ -n $(lab_missing_packages) ]] || return 0
   (
-    flock -w "$lab_install_seconds" 9 || lab_die "waited $lab_install_seconds s for another lab that installs packages"
+    flock -w "$lab_install_seconds" 9 || lab_die "timed out after $lab_install_seconds s waiting for another lab to install packages"
     mapfile -t missing < <(lab_missing_packages)
     [[ ${#missing[@]} -gt 0 ]] || exit 0
     lab_say "installing ${missing[*]}"
@@ -43,11 +43,10 @@ lab_missing_packages() {
   [[ -f /usr/share/keyrings/debian-archive-keyring.gpg ]] || echo debian-archive-keyring
 }
 
-# Every host of the lab, one name a line.
+# Prints the lab's host names, one per line.
 lab_hosts() { cut -d' ' -f1 "$lab_dir/hosts"; }
 
-# Address of a host. Each lab has a network namespace of its own, so every lab
-# uses the same ones.
+# Prints a host's address. All labs use the same addresses, because each has its own network namespace.
 lab_address() {
   awk -v h="$1" '$1 == h { print $2; found = 1 } END { exit !found }' "$lab_dir/hosts" ||
     lab_die "no host $1 in $lab_dir"
@@ -56,8 +55,8 @@ lab_address() {
 lab_machine() { echo "$lab_id$1"; }
 lab_veth() { echo "vb-$lab_id$1"; }
 
-# Runs a command in the lab's network. Not by `ip netns exec`: that mounts
-# another /sys, and nspawn then cannot tell which cgroup layout it is on.
+# Runs a command in the lab's network. Avoids `ip netns exec`, which mounts another /sys and so stops nspawn from
+# detecting the cgroup layout.
 lab_net() { nsenter --net="/run/netns/$lab_id" -- "$@"; }
 
 lab_ssh() {
@@ -66,18 +65,18 @@ lab_ssh() {
   lab_net ssh -F "$lab_dir/ssh_config" -o BatchMode=yes "$host" -- "$@"
 }
 
-# lab_wait SECONDS WHAT CMD...: polls CMD until it holds, dies when it does not.
+# lab_wait SECONDS WHAT CMD...: polls CMD until it succeeds, and exits on timeout.
 lab_wait() {
   local seconds=$1 what=$2 deadline
   shift 2
   deadline=$((SECONDS + seconds))
   until "$@" >/dev/null 2>&1; do
-    ((SECONDS < deadline)) || lab_die "not within $seconds s: $what"
+    ((SECONDS < deadline)) || lab_die "timed out after $seconds s waiting for: $what"
     sleep 0.05
   done
 }
 
-# One line for each cgroup hierarchy: the folder that the calling process is in.
+# Prints the calling process's cgroup directory in each hierarchy, one per line.
 lab_cgroup_parents() {
   awk '$0 ~ / - cgroup2? / {
          mount = $5; split($0, half, " - "); split(half[2], f, " ")
@@ -93,14 +92,14 @@ lab_cgroup_parents() {
     done
 }
 
-# lab_cgroup_enter NAME: moves the calling process into a sub-tree of the lab's.
-# Containers that share one would manage each other's services.
+# lab_cgroup_enter NAME: moves the calling process into its own subtree of the lab's cgroup. Containers that shared one
+# would manage each other's services.
 lab_cgroup_enter() {
   local parent dir
   lab_cgroup_parents | while read -r parent; do
     dir=$parent/quorate-$lab_id
     mkdir -p "$dir/$1"
-    # A v1 cpuset takes no process before it has processors and memory.
+    # A v1 cpuset accepts no process until it has CPUs and memory nodes.
     if [[ -f $dir/cpuset.cpus && ! -s $dir/$1/cpuset.cpus ]]; then
       local level
       for level in "$dir" "$dir/$1"; do
@@ -112,7 +111,7 @@ lab_cgroup_enter() {
   done
 }
 
-# Every process in the lab's cgroups, or in those of one host.
+# Prints every process in the cgroups of the lab, or of one host.
 lab_processes() {
   find /sys/fs/cgroup -type d -path "*/quorate-$lab_id${1:+/$1}" 2>/dev/null |
     while read -r dir; do find "$dir" -name cgroup.procs -exec cat {} + 2>/dev/null; done | sort -un

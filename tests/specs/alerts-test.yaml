@@ -1,12 +1,12 @@
-# What the rules of examples/drift/alerts.yaml do, told to `promtool test rules` by tests/real/observe/prometheus.sh: of each
-# alert when it fires and when it does not. Series are written start+step x times; the clock begins at 0.
+# Tests when each alert in examples/drift/alerts.yaml fires and when it does not. tests/real/observe/prometheus.sh runs
+# this with `promtool test rules`. Series are written as start+step x count, and the clock starts at 0.
 rule_files:
   - ../../examples/drift/alerts.yaml
 
 evaluation_interval: 1m
 
 tests:
-  - name: looks that fail for half an hour are told; those that fail for less are not
+  - name: fires when checks fail for half an hour, and not for less
     interval: 1m
     input_series:
       - series: quorate_drift_up{cluster="blind"}
@@ -23,13 +23,13 @@ tests:
         exp_alerts:
           - exp_labels: { cluster: blind, severity: critical }
             exp_annotations:
-              summary: etcd cluster blind cannot be looked at
-              description: "The last looks for drift have failed. On the controller: quorate drift"
+              summary: etcd cluster blind cannot be checked
+              description: "The latest drift checks failed. Run quorate drift on the controller."
 
-  - name: an hour without a look is told, whatever the looks before it found
+  - name: fires after an hour without a check, whatever the earlier checks found
     interval: 5m
     input_series:
-      # Looked at every 15 minutes until the clock says 30 minutes, and never again.
+      # Checked every 15 minutes until minute 30, and never again.
       - series: quorate_drift_looked_at_seconds{cluster="left"}
         values: "0 0 0 900 900 900 1800x30"
       - series: quorate_drift_looked_at_seconds{cluster="watched"}
@@ -42,10 +42,10 @@ tests:
         exp_alerts:
           - exp_labels: { cluster: left, severity: warning }
             exp_annotations:
-              summary: nobody has looked at etcd cluster left for 1h 1m 0s
-              description: "The timer, the job or the service that runs quorate drift has stopped, or its spec is not valid. On the controller: quorate drift"
+              summary: etcd cluster left has not been checked for 1h 1m 0s
+              description: "The timer, job or service that runs quorate drift has stopped, or its spec is invalid. Run quorate drift on the controller."
 
-  - name: a service that has ended is told, though it leaves no metrics
+  - name: fires for a service that has exited, although it leaves no metrics
     interval: 5m
     input_series:
       - series: quorate_drift_looked_at_seconds{cluster="ended"}
@@ -58,20 +58,20 @@ tests:
         exp_alerts:
           - exp_labels: { cluster: ended, severity: warning }
             exp_annotations:
-              summary: nobody has looked at etcd cluster ended for 1h 1m 0s
-              description: "The timer, the job or the service that runs quorate drift has stopped, or its spec is not valid. On the controller: quorate drift"
+              summary: etcd cluster ended has not been checked for 1h 1m 0s
+              description: "The timer, job or service that runs quorate drift has stopped, or its spec is invalid. Run quorate drift on the controller."
 
-  - name: what was found stays told while looks fail, and ends when one succeeds that does not find it
+  - name: a finding keeps firing while checks fail, and resolves when a check no longer finds it
     interval: 1m
     input_series:
-      # From 20 minutes on looks fail; from 120 on they succeed again, and all is well.
+      # Checks fail from minute 20, and succeed without findings from minute 120.
       - series: quorate_drift_up{cluster="prod"}
         values: "1x19 0x99 1x40"
       - series: quorate_drift_run_under_way{cluster="prod"}
         values: "0x19 _x100 0x40"
       - series: quorate_drift_finding{cluster="prod",check="member-running",severity="critical",member="m3"}
         values: "1x19 _x140"
-      # Found right before: its hour ends in the dark.
+      # Found just before the failures, so its hour elapses while checks fail.
       - series: quorate_drift_finding{cluster="prod",check="unit-enabled",severity="warning",member="m2"}
         values: "_x18 1 1 _x140"
     alert_rule_test:
@@ -82,7 +82,7 @@ tests:
             exp_labels: { cluster: prod, check: member-running, member: m3, severity: critical }
             exp_annotations:
               summary: member-running in etcd cluster prod m3
-              description: quorate explain member-running says what it is, and what to do.
+              description: Run quorate explain member-running for the cause and the fix.
       - eval_time: 119m
         alertname: QuorateDriftCritical
         exp_alerts: [*down]
@@ -96,11 +96,11 @@ tests:
           - exp_labels: { cluster: prod, check: unit-enabled, member: m2, severity: warning }
             exp_annotations:
               summary: unit-enabled in etcd cluster prod m2
-              description: quorate explain unit-enabled says what it is, and what to do.
+              description: Run quorate explain unit-enabled for the cause and the fix.
       - eval_time: 120m
         alertname: QuorateDrift
 
-  - name: a critical finding is told after five minutes, of the cluster where it is
+  - name: a critical finding fires after five minutes, only for its own cluster
     interval: 1m
     input_series:
       - series: quorate_drift_run_under_way{cluster="prod"}
@@ -126,12 +126,12 @@ tests:
           - exp_labels: { cluster: prod, check: member-running, member: m3, severity: critical }
             exp_annotations:
               summary: member-running in etcd cluster prod m3
-              description: quorate explain member-running says what it is, and what to do.
+              description: Run quorate explain member-running for the cause and the fix.
       # No longer found.
       - eval_time: 20m
         alertname: QuorateDriftCritical
 
-  - name: a finding waits while a run changes its cluster, and is told when it is still there after that
+  - name: a finding is suppressed while a run changes its cluster, and fires if it remains afterward
     interval: 1m
     input_series:
       - series: quorate_drift_run_under_way{cluster="prod"}
@@ -140,7 +140,7 @@ tests:
         values: "1x160"
       - series: quorate_drift_finding{cluster="prod",check="one-version",severity="warning",member=""}
         values: "1x160"
-      # A run in another cluster is nobody else's.
+      # A run in another cluster has no effect on this one.
       - series: quorate_drift_run_under_way{cluster="other"}
         values: "1x160"
     alert_rule_test:
@@ -152,7 +152,7 @@ tests:
           - exp_labels: { cluster: prod, check: member-running, member: m3, severity: critical }
             exp_annotations:
               summary: member-running in etcd cluster prod m3
-              description: quorate explain member-running says what it is, and what to do.
+              description: Run quorate explain member-running for the cause and the fix.
       - eval_time: 82m
         alertname: QuorateDrift
       - eval_time: 83m
@@ -161,9 +161,9 @@ tests:
           - exp_labels: { cluster: prod, check: one-version, severity: warning }
             exp_annotations:
               summary: "one-version in etcd cluster prod "
-              description: quorate explain one-version says what it is, and what to do.
+              description: Run quorate explain one-version for the cause and the fix.
 
-  - name: a warning is told after an hour, and what was mended before is not
+  - name: a warning fires after an hour, unless it was fixed earlier
     interval: 1m
     input_series:
       - series: quorate_drift_run_under_way{cluster="prod"}
@@ -183,12 +183,12 @@ tests:
           - exp_labels: { cluster: prod, check: unit-enabled, member: m2, severity: warning }
             exp_annotations:
               summary: unit-enabled in etcd cluster prod m2
-              description: quorate explain unit-enabled says what it is, and what to do.
+              description: Run quorate explain unit-enabled for the cause and the fix.
 
-  - name: a certificate is told two weeks before it ends, until it is renewed
+  - name: fires from two weeks before a certificate expires until it is renewed
     interval: 10m
     input_series:
-      # Ends in 14 days and 2 hours; renewed after 3.
+      # Expires in 14 days and 2 hours, and is renewed after 3 hours.
       - series: quorate_certificate_not_after_seconds{cluster="prod",member="m1",option="cert-file",path="/etc/etcd/m1.crt"}
         values: "1216800x18 31536000x18"
       - series: quorate_certificate_not_after_seconds{cluster="prod",member="m2",option="cert-file",path="/etc/etcd/m2.crt"}
@@ -201,12 +201,12 @@ tests:
         exp_alerts:
           - exp_labels: { cluster: prod, member: m1, option: cert-file, path: /etc/etcd/m1.crt, severity: warning }
             exp_annotations:
-              summary: /etc/etcd/m1.crt of m1 in cluster prod ends in 13d 23h 59m 0s
-              description: "Renew it: from its end on it is refused."
+              summary: /etc/etcd/m1.crt of m1 in cluster prod expires in 13d 23h 59m 0s
+              description: "Renew the certificate. It is rejected once it expires."
       - eval_time: 200m
         alertname: EtcdCertificateEnds
 
-  - name: a certificate that was left to end is told as that
+  - name: an expired certificate is reported as expired
     interval: 10m
     input_series:
       - series: quorate_certificate_not_after_seconds{cluster="prod",member="m3",option="peer-cert-file",path="/etc/etcd/m3.crt"}
@@ -217,5 +217,5 @@ tests:
         exp_alerts:
           - exp_labels: { cluster: prod, member: m3, option: peer-cert-file, path: /etc/etcd/m3.crt, severity: warning }
             exp_annotations:
-              summary: /etc/etcd/m3.crt of m3 in cluster prod has ended
-              description: "Renew it: from its end on it is refused."
+              summary: /etc/etcd/m3.crt of m3 in cluster prod has expired
+              description: "Renew the certificate. It is rejected once it expires."

@@ -1,8 +1,8 @@
-/* An etcd that says the right version, accepts all flags, and does not come up:
-   it exits, or with -DHANGS=1 stays and serves nothing, or with -DEATS=N takes N MB
-   of memory before, or with -DBRIEFLY=1 the real one runs until it has its database, out
-   of its clients' reach, and is killed. With -DEVERYWHERE=0 that is so for members only (WHERE is in
-   their --data-dir), and elsewhere, as in a trial restore, it is the real one, REAL. */
+/* A fake etcd that reports the right version and accepts all flags, but fails to start.
+   By default it exits. With -DHANGS=1 it hangs without serving, and with -DEATS=N it first allocates N MB.
+   With -DBRIEFLY=1 it runs the real etcd, unreachable by clients, until the database exists, and kills it.
+   With -DEVERYWHERE=0 it fails only as a member (WHERE is part of its --data-dir).
+   Elsewhere, as in a test restore, it runs the real etcd at the path REAL. */
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,7 +20,7 @@
 #define WHERE "/members/"
 #endif
 
-/* Half a second on its data, once the database is there; ten seconds at most. */
+/* Runs the real etcd until half a second after the database appears, or for ten seconds at most. */
 static void run_briefly(char **argv, const char *data_dir) {
   char db[4096];
   for (int i = 1; argv[i]; i++) {

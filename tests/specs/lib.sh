@@ -1,13 +1,11 @@
 # shellcheck shell=bash
-# What the tests of the whole tool share: specs made from tests/specs/KIND, the
-# commands run on them, clusters that quorate made of plain processes, data to
-# be found again. Sourced after tests/lib.sh; each test has one spec at a time.
+# Shared helpers for the end-to-end tests: specs copied from tests/specs/KIND, commands that run on them, clusters of
+# plain processes, and test data. Source it after tests/lib.sh. Each test uses one spec at a time.
 
 # shellcheck disable=SC2034 # OUT and ERR are set by run_expect
 RELEASES=$WORK/releases
 
-# use_spec NAME KIND: $SPEC is a copy of tests/specs/KIND, with the variables
-# that are on stdin.
+# use_spec NAME KIND: sets $SPEC to a copy of tests/specs/KIND, with the variables from stdin.
 use_spec() {
   SPEC=$WORK/$1
   mkdir -p "$SPEC"
@@ -15,8 +13,8 @@ use_spec() {
   cat >"$SPEC/test.auto.hclvars"
 }
 
-# use_process_spec NAME [LINE...]: a spec of plain processes with ports of its
-# own; LINEs are further variables. Whatever runs below is stopped at the end.
+# use_process_spec NAME [LINE...]: a spec of plain processes on free ports, with LINEs as extra variables. Its processes
+# are stopped at exit.
 use_process_spec() {
   use_spec "$1" process < <(process_variables "${@:2}")
   on_exit "$TESTS/cluster/stop" "$SPEC"
@@ -51,9 +49,9 @@ with_verbose() {
   case $1 in plan | apply | show | rollback | restore | status) command+=(-verbose) ;; esac
 }
 
-# bad_release DIR DEFINE...: the 3.2.32 of DIR has the etcd of bad_etcd.c. BAD_REAL:
-# where the real one is, where that is not this machine. BAD_VERSION and BAD_BESIDE:
-# another version than 3.2.32, and than the 3.1.20 that lies beside it.
+# bad_release DIR DEFINE...: creates a release directory whose etcd 3.2.32 is built from bad_etcd.c, next to a good
+# 3.1.20. BAD_VERSION and BAD_BESIDE override these two versions. BAD_REAL is the path of the real binary, if it runs on
+# another machine.
 bad_release() {
   local dir=$1 name real version=${BAD_VERSION:-3.2.32}
   shift
@@ -67,7 +65,7 @@ bad_release() {
   (cd "$dir" && sha256sum -- *.tar.gz >SHA256SUMS)
 }
 
-# apply VERSION [OPTION...]: must succeed, and leave nothing to do.
+# apply VERSION [OPTION...]: must succeed and leave no changes pending.
 apply() {
   local version=$1
   shift
@@ -77,23 +75,23 @@ apply() {
   nothing_left "$version"
 }
 
-# note_done [PREFIX]: the last command says that it did its work; that line.
+# note_done [PREFIX]: checks that the last command printed its "Done in" line, and prints it as a note.
 note_done() {
   grep -qE '^Done in ' "$WORK/OUT" || fail "no 'Done in': $OUT"
   echo "note: ${1-}$(grep -E '^Done in ' "$WORK/OUT")"
 }
 
-# Nothing is left to do. What plan says besides is in $OUT.
+# Checks that the plan has no changes, and leaves its output in $OUT.
 nothing_left() {
   run_expect 0 quorate plan -detailed-exitcode -var "release=$1"
   assert_contains "$OUT" "No changes."
 }
 
-# A script that a controller had begun goes on when that is killed: none is left.
+# Succeeds once no host script is running. They outlive a killed controller.
 scripts_ended() { ! pgrep -f "sh -s -- [0-9a-f]{24} $SPEC/members" >/dev/null; }
 
-# refused VERSION RULE WORD...: plan and apply exit with 1, name RULE, and say
-# every WORD; nothing runs differently than before.
+# refused VERSION RULE WORD...: checks that plan and apply exit with 1, print RULE and every WORD, and change no
+# process.
 refused() {
   local version=$1 rule=$2 word before
   shift 2
@@ -107,7 +105,7 @@ refused() {
   assert_eq "$(running)" "$before" "processes after a refusal"
 }
 
-# at_version VERSION: every member runs it, and the cluster version is its minor.
+# at_version VERSION: checks that every member runs VERSION and that the cluster version matches.
 at_version() {
   local member version minor
   minor=$(cut -d. -f1-2 <<<"$1")
@@ -118,15 +116,14 @@ at_version() {
   done
 }
 
-# `PID EXE` of each etcd below the spec, sorted.
+# Prints `PID EXE` for each etcd under the spec's directory, sorted.
 running() {
   { find /proc -maxdepth 2 -path '/proc/[0-9]*/exe' -lname "$SPEC/*/etcd" -printf '%h %l\n' 2>/dev/null || true; } |
     sed 's|^/proc/||' | sort -k2
 }
 pid_of() { running | awk -v exe="$SPEC/members/$1/etcd" '$2 == exe { print $1 }'; }
 
-# Starts a member of a process spec by hand, as somebody does who knows no
-# quorate, with its arguments and variables as they are in its folder now.
+# Starts a member of a process spec without quorate, using the current args and env files in its directory.
 start_by_hand() {
   local dir=$SPEC/members/$1 args variables
   mapfile -t args <"$dir/args"
@@ -137,10 +134,10 @@ end_by_hand() {
   local pid
   pid=$(pid_of "$1")
   kill "-${2:-TERM}" "$pid"
-  wait_for 20 "$1 has ended" test ! -e "/proc/$pid/exe"
+  wait_for 20 "$1 has exited" test ! -e "/proc/$pid/exe"
 }
 answers() { curl -fsS -m 2 "$(endpoint "$1")/health" | grep true; }
-# As a monitor does, at once.
+# Sends a burst of health requests, as monitoring would over time.
 ask_for_health() {
   local member
   for _ in 1 2 3 4 5; do
@@ -148,10 +145,10 @@ ask_for_health() {
   done
 }
 
-# etcdctl3 / etcdctl2 ARG...: of the API, against all members of a process spec.
+# etcdctl3 ARG...: runs etcdctl with the v3 API against all members of a process spec.
 etcdctl3() { ETCDCTL_API=3 "$("$TESTS/fixtures/get" 3.2.32)/etcdctl" --endpoints "$(endpoints)" "$@"; }
 
-# put_data_v2 URL, put_data_v3: some of everything that a cluster may hold.
+# put_data_v2 URL, put_data_v3: write a sample of every kind of data that a cluster can have.
 put_data_v2() {
   local i curl=(curl -fsS -m 5 -o /dev/null "${CURL_TLS[@]}")
   for i in 1 2 3; do
@@ -174,14 +171,14 @@ put_data_v3() {
 }
 CURL_TLS=()
 
-# What put_data_* left, as one text; what passes with time is left out.
+# Prints the data from put_data_* as one text, without the TTLs, which change over time.
 data_v2() {
   "${IN_NET[@]}" curl -fsS -m 5 "${CURL_TLS[@]}" "$1/v2/keys/data?recursive=true&sorted=true&quorum=true" |
     jq -cS 'del(.. | .ttl?)'
 }
 data_v3() { etcdctl3 get --prefix data/ -w json | jq -cS '[.kvs[] | [.key, .value, .mod_revision, .lease]]'; }
 
-# The newest run's journal, and how many runs have one.
+# Print the newest run's journal, and the number of journals.
 journal() {
   local all=("$SPEC"/.quorate/runs/*/journal.jsonl)
   if [[ -e ${all[0]} ]]; then echo "${all[-1]}"; fi
@@ -191,7 +188,7 @@ journals() {
   if [[ -e ${all[0]} ]]; then echo "${#all[@]}"; else echo 0; fi
 }
 
-# watch_processes FILE: the list of all processes, ten times a second and more, until there is $WORK/enough.
+# watch_processes FILE: appends the process list at least ten times per second, until $WORK/enough exists.
 watch_processes() {
   local tick
   exec {tick}<> <(:)
@@ -200,51 +197,52 @@ watch_processes() {
     read -rt 0.05 -u "$tick" || true
   done
 }
-processes_watched() { (($(grep -c '^-- all processes' "$1") > 20)) || fail "the processes were not watched"; }
+processes_watched() { (($(grep -c '^-- all processes' "$1") > 20)) || fail "too few process lists were recorded"; }
 
-# in_background ARG...: quorate with these arguments; returns when its run has begun, or it has ended. Its process is
-# $RUN, what it says in $WORK/run.
+# in_background ARG...: runs quorate in the background, and returns once its run has started or it has exited. Sets $RUN
+# to its pid, and writes its output to $WORK/run.
 in_background() {
   local before command
   before=$(journals)
   with_verbose "$1"
-  # A shell's background jobs ignore SIGINT; one that a person starts does not.
+  # Background jobs ignore SIGINT, so restore the default that an interactive run has.
   "${IN_NET[@]}" env --default-signal=INT,HUP,TERM "$QUORATE" -chdir="$SPEC" "${command[@]}" "${@:2}" >"$WORK/run" 2>&1 </dev/null &
   RUN=$!
   on_exit end_process "$RUN"
   wait_for 90 "the run's journal" begun_or_ended "$before"
 }
 begun_or_ended() { [[ $(journals) -gt $1 ]] || ! kill -0 "$RUN" 2>/dev/null; }
-# run_ended STATUS: what goes on in the background ends so.
+# run_ended STATUS: waits for the background run and checks its exit status.
 run_ended() {
   local status=0
   wait "$RUN" || status=$?
   assert_eq "$status" "$1" "exit code; $(tail -n 30 "$WORK/run")"
 }
 
-# journal_reaches PID NUMBER [PATTERN]: until so many lines of the newest journal match the extended regular expression
-# (any, by default), or the process has ended. Returns with the line: nothing is polled.
+# journal_reaches PID NUMBER [PATTERN]: waits until NUMBER lines of the newest journal match the extended regular
+# expression (default: any line), or the process exits. It follows the file instead of polling, so it returns
+# immediately.
 journal_reaches() {
   local seen
   seen=$(grep -c -m "$2" -E "${3:-^}" < <(exec timeout 120 tail --pid="$1" -s 0.2 -n +1 -F "$(journal)" 2>/dev/null)) || true
-  [[ $seen -ge $2 ]] || ! kill -0 "$1" 2>/dev/null || fail "not within 120 s: $2 lines of the journal like ${3:-any}"
+  [[ $seen -ge $2 ]] || ! kill -0 "$1" 2>/dev/null || fail "timed out after 120 s waiting for $2 journal lines that match ${3:-any}"
 }
-# entry_of ENTRY EFFECT: what such a line looks like, e.g. `entry_of intent stop`.
+# entry_of ENTRY EFFECT: prints the pattern for such a journal line, e.g. `entry_of intent stop`.
 entry_of() { echo "\"entry\":\"$1\".*\"(type|effect)\":\"$2\""; }
 
-# use_lab_spec NAME KIND [LINE...]: a spec of the lab's hosts.
+# use_lab_spec NAME KIND [LINE...]: a spec for the lab's hosts.
 use_lab_spec() {
   use_spec "$1" "$2" < <(printf '%s\n' "releases = \"$RELEASES\"" "${@:3}")
   ln -s "$LAB_DIR/ssh_config" "$SPEC/ssh_config"
 }
 
-# each_lab_host CMD...: CMD with the name of each host.
+# each_lab_host CMD...: runs CMD with each host's name.
 each_lab_host() {
   local host
   for host in h1 h2 h3; do "$@" "$host"; done
 }
 
-# lab_at_version VERSION: every host by its own word, the cluster version as well.
+# lab_at_version VERSION: checks the server version and the cluster version that each host reports.
 lab_at_version() {
   local url version
   # shellcheck disable=SC2153 # from etcd.env

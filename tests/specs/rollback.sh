@@ -1,10 +1,9 @@
 # shellcheck shell=bash
-# What the tests of going back share: a client that writes numbered keys and
-# remembers when each was acknowledged, and the data of each member for itself.
-# Sourced after tests/specs/lib.sh.
+# Shared helpers for the rollback tests: a client that writes numbered keys and records when each was acknowledged, and
+# readers for each member's local data. Source it after tests/specs/lib.sh.
 
-# begin_sequence API: writes seq/000001, seq/000002, ... (v2 or v3) until
-# end_sequence; each acknowledged one becomes a line "KEY NANOSECONDS" in $WORK/seq.
+# begin_sequence API: writes seq/000001, seq/000002, ... (v2 or v3) until end_sequence. Each acknowledged key adds a
+# line "KEY NANOSECONDS" to $WORK/seq.
 begin_sequence() {
   : >"$WORK/seq"
   rm -f "$WORK/seq.stop"
@@ -15,9 +14,9 @@ begin_sequence() {
 }
 end_sequence() {
   touch "$WORK/seq.stop"
-  wait "$SEQUENCE" || fail "the numbered keys' client ended with $?"
+  wait "$SEQUENCE" || fail "the sequence writer exited with $?"
 }
-# Some eight a second: at full speed its programs would take a processor for themselves.
+# Writes about eight keys per second. At full speed it would use a whole CPU.
 sequence() {
   local api=$1 urls url number=0 key tick
   IFS=, read -ra urls <<<"$2"
@@ -41,7 +40,7 @@ put_v3() {
   curl -fsS -m 3 "$1/v3alpha/kv/put" -d "{\"key\":\"$key\",\"value\":\"$key\"}"
 }
 
-# data_of MEMBER API: all that this one member holds, without asking the others.
+# data_of MEMBER API: prints the member's local data, without a quorum read.
 data_of() {
   case $2 in
     v2) curl -fsS -m 10 "$(endpoint "$1")/v2/keys/?recursive=true&sorted=true" | jq -cS 'del(.. | .ttl?)' ;;
@@ -58,30 +57,30 @@ sequence_of() {
   esac | sort
 }
 
-# members_hold_the_same API: while nobody writes.
+# members_hold_the_same API: checks that all members have the same data. No client may be writing.
 members_hold_the_same() {
   local member
   for member in m1 m2 m3; do data_of "$member" "$1" >"$WORK/data.$member"; done
   for member in m2 m3; do
-    cmp -s "$WORK/data.m1" "$WORK/data.$member" || fail "m1 and $member hold different data ($1)"
+    cmp -s "$WORK/data.m1" "$WORK/data.$member" || fail "m1 and $member have different data ($1)"
   done
 }
 
-# When the last member of the newest run was asked to stop, in nanoseconds.
+# Prints when the newest run asked its last member to stop, in nanoseconds.
 last_stop() {
   date -d "$(jq -r 'select(.entry == "intent" and .effect.operation.type == "stop") | .at' "$(journal)" | tail -n 1)" +%s%N
 }
 
-# nothing_lost_before NANOSECONDS API: what was acknowledged before then is there,
-# on every member. What came later may be gone.
+# nothing_lost_before NANOSECONDS API: checks that every member has all writes that were acknowledged before that time.
+# Later writes may be lost.
 nothing_lost_before() {
   local member acknowledged missing
   acknowledged=$(awk -v before="$1" '$2 < before { print $1 }' "$WORK/seq" | sort)
-  [[ $(wc -l <<<"$acknowledged") -gt 10 ]] || fail "hardly any numbered key before the last stop"
+  [[ $(wc -l <<<"$acknowledged") -gt 10 ]] || fail "too few numbered keys before the last stop"
   for member in m1 m2 m3; do
     missing=$(comm -23 <(echo "$acknowledged") <(sequence_of "$member" "$2"))
-    [[ -z $missing ]] || fail "acknowledged before the last copy, and not on $member: $(head -n 5 <<<"$missing" | xargs) ($(wc -l <<<"$missing") keys)"
+    [[ -z $missing ]] || fail "acknowledged before the last copy but missing on $member: $(head -n 5 <<<"$missing" | xargs) ($(wc -l <<<"$missing") keys)"
   done
 }
 
-no_notes() { assert_eq "$(find "$SPEC/members" -name '*.quorate-replacing' -o -name '*.quorate-in-*')" "" "notes and copies left"; }
+no_notes() { assert_eq "$(find "$SPEC/members" -name '*.quorate-replacing' -o -name '*.quorate-in-*')" "" "leftover marker files and staged copies"; }

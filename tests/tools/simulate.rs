@@ -1,13 +1,13 @@
-//! Runs the simulation over many seeds, or tells the story of one.
+//! Runs the simulation over many seeds, or prints the history of one.
 //!
 //!     cargo run --release --features sim --example simulate -- --seeds 1000000
-//!     … --climbs --seeds 100000           several minors declared at once
-//!     … --rollbacks --seeds 100000        back from an upgrade that was cut off, or completed
-//!     … --restores --seeds 100000         whole clusters from a backup
-//!     … --descents --seeds 100000         one or two minors down
-//!     … --seed 4711                       the story of one seed, line by line
-//!     … --mutations --seeds 20000         breaks each promise on purpose, and says after how many seeds it is found
-//!     … --mutation no-backup --seed 4711  the story of one, broken so
+//!     … --climbs --seeds 100000           multi-version upgrades
+//!     … --rollbacks --seeds 100000        rollbacks of interrupted or completed upgrades
+//!     … --restores --seeds 100000         restores of whole clusters from a backup
+//!     … --descents --seeds 100000         downgrades by one or two minor versions
+//!     … --seed 4711                       the history of one seed, line by line
+//!     … --mutations --seeds 20000         violates each invariant on purpose, and reports how many seeds it takes to detect
+//!     … --mutation no-backup --seed 4711  the history of one seed with that mutation
 
 use std::collections::BTreeMap;
 use std::process::ExitCode;
@@ -17,7 +17,7 @@ use std::time::Instant;
 
 use quorate::sim::{Mutation, Report, Trial, Work};
 
-/// What was asked for.
+/// The command-line options.
 struct Asked {
     from: u64,
     seeds: u64,
@@ -28,7 +28,7 @@ struct Asked {
     work: Work,
 }
 
-/// What came of many seeds.
+/// Totals over many seeds.
 #[derive(Default)]
 struct Total {
     seeds: u64,
@@ -63,7 +63,7 @@ fn asked(mut arguments: impl Iterator<Item = String>) -> Result<Asked, String> {
         Asked { from: 0, seeds: 10_000, one: None, threads: 1, mutation: None, mutations: false, work: Work::Upgrade };
     while let Some(flag) = arguments.next() {
         let mut value = || arguments.next().ok_or(format!("{flag} needs a value"));
-        let number = |text: String| text.parse::<u64>().map_err(|_| format!("{text} is no number"));
+        let number = |text: String| text.parse::<u64>().map_err(|_| format!("{text} is not a number"));
         match flag.as_str() {
             "--from" => asked.from = number(value()?)?,
             "--seeds" => asked.seeds = number(value()?)?,
@@ -77,9 +77,9 @@ fn asked(mut arguments: impl Iterator<Item = String>) -> Result<Asked, String> {
             "--mutation" => {
                 let name = value()?;
                 let found = Mutation::ALL.iter().find(|mutation| mutation.name() == name);
-                asked.mutation = Some(*found.ok_or(format!("there is no mutation {name}"))?);
+                asked.mutation = Some(*found.ok_or(format!("unknown mutation {name}"))?);
             }
-            other => return Err(format!("{other}: unknown")),
+            other => return Err(format!("unknown option {other}")),
         }
     }
     Ok(asked)
@@ -93,7 +93,7 @@ fn tell(trial: Trial) -> ExitCode {
     }
     match &report.broken {
         Some(broken) => {
-            println!("\nseed {seed} breaks {}: {}", broken.promise, broken.what);
+            println!("\nseed {seed} violates {}: {}", broken.promise, broken.what);
             ExitCode::FAILURE
         }
         None => ExitCode::SUCCESS,
@@ -126,14 +126,14 @@ fn many(asked: &Asked) -> ExitCode {
     let Ok(total) = total.into_inner() else { return ExitCode::FAILURE };
     let seconds = begun.elapsed().as_secs_f64();
     println!(
-        "{} seeds in {seconds:.1} s on {} threads: {:.0} a second and thread",
+        "{} seeds in {seconds:.1} s on {} threads: {:.0} per second per thread",
         total.seeds,
         asked.threads,
         total.seeds as f64 / seconds / asked.threads as f64
     );
     println!(
-        "{} runs of `apply`, {} deaths of a controller, {} effects, {} entries, {} faults, {} members put back, {} \
-         rungs completed, {} times rollback points put back",
+        "{} runs of `apply`, {} controller crashes, {} effects, {} entries, {} faults, {} member rollbacks, {} rungs \
+         completed, {} restores of rollback points",
         total.applies,
         total.deaths,
         total.effects,
@@ -144,7 +144,7 @@ fn many(asked: &Asked) -> ExitCode {
         total.points_put_back
     );
     for (rules, seeds) in &total.refused {
-        println!("refused for what it is, {seeds} seeds: {rules}");
+        println!("correctly refused, {seeds} seeds: {rules}");
     }
     for (seed, what) in total.broken.iter().take(20) {
         println!("seed {seed}: {what}");
@@ -190,7 +190,7 @@ impl Total {
     }
 }
 
-/// For each mutation: the first seed that shows it, and by which promise.
+/// Prints the first seed that detects each mutation, and the invariant that it violates.
 fn mutations(asked: &Asked) -> ExitCode {
     let mut all_found = true;
     for mutation in Mutation::ALL {
@@ -200,7 +200,7 @@ fn mutations(asked: &Asked) -> ExitCode {
         });
         match broken {
             Some((seed, broken)) => {
-                let meant = if mutation.found_by().contains(&broken.promise) { "" } else { " (NOT AS MEANT)" };
+                let meant = if mutation.found_by().contains(&broken.promise) { "" } else { " (UNEXPECTED INVARIANT)" };
                 let tried = seed - asked.from + 1;
                 println!("{:22} seed {tried:>6}  {}{meant}: {}", mutation.name(), broken.promise, broken.what);
             }

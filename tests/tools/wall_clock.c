@@ -1,5 +1,5 @@
-/* A wall clock that jumps, for LD_PRELOAD: what the file that JUMPS names holds,
-   in seconds, is added to CLOCK_REALTIME, and to no other clock. */
+/* An LD_PRELOAD library that makes the wall clock jump. The number of seconds in
+   the file named by JUMPS is added to CLOCK_REALTIME, and to no other clock. */
 #define _GNU_SOURCE
 #include <stdio.h>
 #include <stdlib.h>

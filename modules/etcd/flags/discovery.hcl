@@ -1,4 +1,4 @@
-# Finding the other members when a cluster is made. Without effect on a member that has run.
+# Options for finding the other members when a cluster is created. They have no effect on a member that has already run.
 
 sources = ["code v2.0.13 to v3.7.1 and v3.8.0-alpha.0:etcdmain/config.go, embed/config.go", "observed each option on 2.1.1, 2.2.5, 2.3.8, 3.0.17, 3.1.20, 3.2.32, 3.3.27, 3.4.23, 3.5.33, 3.6.14, 3.7.1"]
 
@@ -8,7 +8,7 @@ flag "discovery" {
   deprecated = "3.6"
   default    = ""
   remove     = true
-  advice     = "The v2 discovery service is gone. A member that has run does not need it; for a new one, discovery-endpoints and discovery-token."
+  advice     = "The v2 discovery service was removed. An existing member does not need it. For a new member, use discovery-endpoints and discovery-token."
 }
 
 flag "discovery-cacert" {
@@ -47,7 +47,7 @@ flag "discovery-fallback" {
     "2.0..3.5" = "proxy"
     "3.6+"     = "exit"
   }
-  advice = "From 3.6 on \"proxy\" is refused at start; \"exit\" is left."
+  advice = "From 3.6, etcd rejects \"proxy\" at startup. Only \"exit\" remains."
 }
 
 flag "discovery-insecure-skip-tls-verify" {
@@ -98,7 +98,7 @@ flag "discovery-proxy" {
   deprecated = "3.6"
   default    = ""
   remove     = true
-  advice     = "It belongs to the v2 discovery service, which is gone."
+  advice     = "It belongs to the v2 discovery service, which was removed."
 }
 
 flag "discovery-request-timeout" {

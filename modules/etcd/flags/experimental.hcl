@@ -1,4 +1,5 @@
-# Options that began with "experimental-". 3.6 knows most of them under a new name too; 3.7 knows none of the old names.
+# Options with the "experimental-" prefix. 3.6 also accepts most of them under a new name, and 3.7 accepts none of the
+# old names.
 
 sources = ["code v2.0.13 to v3.7.1 and v3.8.0-alpha.0:etcdmain/config.go, embed/config.go", "observed each option on 2.1.1, 2.2.5, 2.3.8, 3.0.17, 3.1.20, 3.2.32, 3.3.27, 3.4.23, 3.5.33, 3.6.14, 3.7.1"]
 
@@ -124,7 +125,7 @@ flag "experimental-enable-lease-checkpoint-persist" {
   in           = "3.4.20..3.4, 3.5.2..3.6"
   default      = "false"
   feature_gate = "LeaseCheckpointPersist"
-  advice       = "Needs the gate LeaseCheckpoint as well."
+  advice       = "It also requires the LeaseCheckpoint feature gate."
 }
 
 flag "experimental-enable-v2v3" {
@@ -141,7 +142,7 @@ flag "experimental-gRPC-addr" {
   in      = "2.3"
   default = "127.0.0.1:2378"
   remove  = true
-  advice  = "From 3.0 on gRPC is served on listen-client-urls."
+  advice  = "From 3.0, gRPC is served on listen-client-urls."
 }
 
 flag "experimental-initial-corrupt-check" {
@@ -174,7 +175,7 @@ flag "experimental-snapshot-catchup-entries" {
   default    = "5000"
   config_key = "experimental-snapshot-catch-up-entries"
   renamed_to = "snapshot-catchup-entries"
-  advice     = "The config file spells the old key with one more dash: experimental-snapshot-catch-up-entries."
+  advice     = "In a config file, the old key has an extra dash: experimental-snapshot-catch-up-entries."
 }
 
 flag "experimental-stop-grpc-service-on-defrag" {
@@ -197,7 +198,7 @@ flag "experimental-v3demo" {
   default  = "false"
   remove   = true
   stays_on = true
-  advice   = "The v3 API is always on from 3.0."
+  advice   = "From 3.0, the v3 API is always enabled."
 }
 
 flag "experimental-warning-apply-duration" {

@@ -11,7 +11,7 @@ flag "debug" {
     log-level = "debug"
   }
   replaced_when = "true"
-  advice        = "log-level=debug says the same from 3.4 on."
+  advice        = "From 3.4, log-level=debug is equivalent."
 }
 
 flag "distributed-tracing-address" {
@@ -76,7 +76,7 @@ flag "log-output" {
   deprecated    = "3.4"
   default       = "default"
   renamed_to    = "log-outputs"
-  advice        = "In a config file log-outputs is a list. With logger=zap, write stderr or stdout rather than default."
+  advice        = "In a config file, log-outputs is a list. With logger=zap, use stderr or stdout instead of default."
 }
 
 flag "log-outputs" {
@@ -91,7 +91,7 @@ flag "log-package-levels" {
   deprecated = "3.4"
   default    = ""
   remove     = true
-  advice     = "There are no levels by package any more; log-level is for all."
+  advice     = "Per-package log levels were removed. log-level applies to all packages."
 }
 
 flag "log-rotation-config-json" {
@@ -108,7 +108,7 @@ flag "logger" {
     "3.4"  = "capnslog"
     "3.5+" = "zap"
   }
-  advice = "capnslog is refused from 3.5 on."
+  advice = "From 3.5, etcd rejects capnslog."
 }
 
 flag "metrics" {

@@ -1,4 +1,4 @@
-# Database, snapshots, WAL, compaction, checks of the data.
+# Database, snapshots, WAL, compaction and corruption checks.
 
 sources = ["code v2.0.13 to v3.7.1 and v3.8.0-alpha.0:etcdmain/config.go, embed/config.go", "observed each option on 2.1.1, 2.2.5, 2.3.8, 3.0.17, 3.1.20, 3.2.32, 3.3.27, 3.4.23, 3.5.33, 3.6.14, 3.7.1"]
 
@@ -80,7 +80,7 @@ flag "max-snapshots" {
   in         = "all"
   deprecated = "3.6+"
   default    = "5"
-  advice     = "Goes with 3.8."
+  advice     = "3.8 removes this option."
 }
 
 flag "max-wals" {

@@ -1,4 +1,4 @@
-# Certificates, keys, ciphers: for clients, for peers.
+# Certificates, keys and ciphers for clients and peers.
 
 sources = ["code v2.0.13 to v3.7.1 and v3.8.0-alpha.0:etcdmain/config.go, embed/config.go", "observed each option on 2.1.1, 2.2.5, 2.3.8, 3.0.17, 3.1.20, 3.2.32, 3.3.27, 3.4.23, 3.5.33, 3.6.14, 3.7.1"]
 
@@ -19,8 +19,8 @@ flag "ca-file" {
     trusted-ca-file  = "{value}"
     client-cert-auth = "true"
   }
-  guards = "Without it clients no longer need a certificate of this authority: whoever reaches the port is let in."
-  advice = "It implied that clients need a certificate; trusted-ca-file does not, so client-cert-auth is set beside it."
+  guards = "Without it, clients no longer need a certificate from this CA, and any client that can reach the port is accepted."
+  advice = "It implied that clients need a certificate. trusted-ca-file does not, so client-cert-auth is set as well."
 }
 
 flag "cert-file" {
@@ -42,7 +42,7 @@ flag "client-cert-allowed-hostname" {
   not_in_config = "3.4..3.5.13"
   default       = ""
   config_key    = "client-transport-security.allowed-hostname"
-  guards        = "With it only certificates of these names are let in; without it, all of the authority."
+  guards        = "With it, etcd accepts only certificates with these names. Without it, etcd accepts any certificate from the CA."
 }
 
 flag "client-cert-auth" {
@@ -97,8 +97,8 @@ flag "peer-ca-file" {
     peer-trusted-ca-file  = "{value}"
     peer-client-cert-auth = "true"
   }
-  guards = "Without it peers no longer need a certificate of this authority: whoever reaches the port is taken for a member."
-  advice = "It implied that peers need a certificate; peer-trusted-ca-file does not, so peer-client-cert-auth is set beside it."
+  guards = "Without it, peers no longer need a certificate from this CA, and anything that can reach the port is treated as a member."
+  advice = "It implied that peers need a certificate. peer-trusted-ca-file does not, so peer-client-cert-auth is set as well."
 }
 
 flag "peer-cert-allowed-cn" {
@@ -107,7 +107,7 @@ flag "peer-cert-allowed-cn" {
   not_in_config = "3.3..3.5.13"
   default       = ""
   config_key    = "peer-transport-security.allowed-cn"
-  guards        = "With it only certificates of these names are let in; without it, all of the authority."
+  guards        = "With it, etcd accepts only certificates with these names. Without it, etcd accepts any certificate from the CA."
 }
 
 flag "peer-cert-allowed-hostname" {
@@ -116,7 +116,7 @@ flag "peer-cert-allowed-hostname" {
   not_in_config = "3.4..3.5.13"
   default       = ""
   config_key    = "peer-transport-security.allowed-hostname"
-  guards        = "With it only certificates of these names are let in; without it, all of the authority."
+  guards        = "With it, etcd accepts only certificates with these names. Without it, etcd accepts any certificate from the CA."
 }
 
 flag "peer-cert-file" {

@@ -1,5 +1,5 @@
-# Options of etcd 0.4 that later versions still take on their command line, most of them without effect, and those that Go's own
-# test and log packages bring along.
+# Options from etcd 0.4 that later versions still accept on the command line, mostly without effect, and options that
+# Go's test and log packages add.
 
 sources = ["code v2.0.13 to v3.7.1 and v3.8.0-alpha.0:etcdmain/config.go, embed/config.go", "observed each option on 2.1.1, 2.2.5, 2.3.8, 3.0.17, 3.1.20, 3.2.32, 3.3.27, 3.4.23, 3.5.33, 3.6.14, 3.7.1"]
 
@@ -8,8 +8,8 @@ flag "addr" {
   in         = "2.0..2.3"
   deprecated = "2.0..2.3"
   url_in     = { option = "advertise-client-urls", https_with = "cert-file", listens = "listen-client-urls", unless = "bind-addr" }
-  guards     = "Without it the member has the default address, localhost, which no other host reaches."
-  advice     = "A name of v0.4. Set advertise-client-urls (a URL) instead; without bind-addr it also stood for listen-client-urls, on that port of all addresses."
+  guards     = "Without it, the member uses the default address, localhost, which other hosts cannot reach."
+  advice     = "This is a v0.4 option. Set advertise-client-urls (a URL) instead. Without bind-addr, it also set listen-client-urls to that port on all addresses."
 }
 
 flag "bind-addr" {
@@ -17,8 +17,8 @@ flag "bind-addr" {
   in         = "2.0..2.3"
   deprecated = "2.0..2.3"
   url_in     = { option = "listen-client-urls", https_with = "cert-file" }
-  guards     = "Without it the member has the default address, localhost, which no other host reaches."
-  advice     = "A name of v0.4. Set listen-client-urls (a URL) instead."
+  guards     = "Without it, the member uses the default address, localhost, which other hosts cannot reach."
+  advice     = "This is a v0.4 option. Set listen-client-urls (a URL) instead."
 }
 
 flag "cluster-active-size" {
@@ -68,8 +68,8 @@ flag "peer-addr" {
   in         = "2.0..2.3"
   deprecated = "2.0..2.3"
   url_in     = { option = "initial-advertise-peer-urls", https_with = "peer-cert-file", listens = "listen-peer-urls", unless = "peer-bind-addr" }
-  guards     = "Without it the member has the default address, localhost, which no other host reaches."
-  advice     = "A name of v0.4. Set initial-advertise-peer-urls (a URL) instead; without peer-bind-addr it also stood for listen-peer-urls, on that port of all addresses."
+  guards     = "Without it, the member uses the default address, localhost, which other hosts cannot reach."
+  advice     = "This is a v0.4 option. Set initial-advertise-peer-urls (a URL) instead. Without peer-bind-addr, it also set listen-peer-urls to that port on all addresses."
 }
 
 flag "peer-bind-addr" {
@@ -77,8 +77,8 @@ flag "peer-bind-addr" {
   in         = "2.0..2.3"
   deprecated = "2.0..2.3"
   url_in     = { option = "listen-peer-urls", https_with = "peer-cert-file" }
-  guards     = "Without it the member has the default address, localhost, which no other host reaches."
-  advice     = "A name of v0.4. Set listen-peer-urls (a URL) instead."
+  guards     = "Without it, the member uses the default address, localhost, which other hosts cannot reach."
+  advice     = "This is a v0.4 option. Set listen-peer-urls (a URL) instead."
 }
 
 flag "peer-election-timeout" {
@@ -97,14 +97,14 @@ flag "peers" {
   type       = "value"
   in         = "2.0..2.3"
   deprecated = "2.0..2.3"
-  advice     = "A name of v0.4, refused already at start. initial-cluster names the members."
+  advice     = "This is a v0.4 option that etcd already rejects at startup. List the members in initial-cluster."
 }
 
 flag "peers-file" {
   type       = "value"
   in         = "2.0..2.3"
   deprecated = "2.0..2.3"
-  advice     = "A name of v0.4, refused already at start. initial-cluster names the members."
+  advice     = "This is a v0.4 option that etcd already rejects at startup. List the members in initial-cluster."
 }
 
 flag "retry-interval" {

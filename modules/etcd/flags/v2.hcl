@@ -1,4 +1,4 @@
-# The v2 API, its proxy, and the two switches of its end.
+# The v2 API, its proxy, and the two options that control its removal.
 
 sources = ["code v2.0.13 to v3.7.1 and v3.8.0-alpha.0:etcdmain/config.go, embed/config.go", "observed each option on 2.1.1, 2.2.5, 2.3.8, 3.0.17, 3.1.20, 3.2.32, 3.3.27, 3.4.23, 3.5.33, 3.6.14, 3.7.1"]
 
@@ -11,7 +11,7 @@ flag "enable-v2" {
     "3.4..3.5" = "false"
   }
   remove = true
-  advice = "3.6 has no v2 API. See the requirement no-v2-content of the rung 3.5-3.6 before it is taken away."
+  advice = "3.6 has no v2 API. Before you remove the option, see the requirement no-v2-content of rung 3.5-3.6."
 }
 
 flag "next-cluster-version-compatible" {
@@ -19,7 +19,7 @@ flag "next-cluster-version-compatible" {
   in      = "3.4.31..3.4"
   default = "false"
   remove  = true
-  advice  = "Only for going down to 3.4. It must go before 3.5 is started."
+  advice  = "It is only for downgrading to 3.4. Remove it before starting 3.5."
 }
 
 flag "proxy" {
@@ -27,7 +27,7 @@ flag "proxy" {
   in      = "2.0..3.5"
   default = "off"
   remove  = true
-  advice  = "The v2 proxy is gone; a gRPC proxy is a program of its own (etcd grpc-proxy)."
+  advice  = "The v2 proxy was removed. The gRPC proxy runs as a separate process (etcd grpc-proxy)."
 }
 
 flag "proxy-dial-timeout" {
@@ -90,5 +90,5 @@ flag "v2-deprecation" {
     "3.5"  = "not-yet"
     "3.6+" = "write-only"
   }
-  advice = "3.6 and 3.7 take no heed of its value, but for write-only-skip-check (3.6.13+)."
+  advice = "3.6 and 3.7 ignore its value, except for write-only-skip-check (3.6.13+)."
 }

@@ -1,4 +1,4 @@
-# Lines that belong to the moments when a member is down, comes back, or when versions are mixed.
+# Log lines that are expected while a member is down or restarting, or while versions are mixed.
 
 sources = ["guide Documentation/upgrade_2_2.md", "guide Documentation/upgrades/upgrade_3_2.md", "observed 2.1.1 to 3.7.1"]
 
@@ -7,7 +7,7 @@ log "peer-connection-lost" {
   class  = "expected"
   moment = "member-down"
   regex  = "lost the TCP streaming connection with (peer|remote peer)|lost TCP streaming connection with (remote )?peer|(closed|stopped) an existing TCP streaming connection|stopped TCP streaming connection|closed TCP streaming connection"
-  what   = "A stream from or to a peer was cut because one side was stopped."
+  what   = "A peer stream was closed because one side was stopped."
 }
 
 log "own-question-took-long" {
@@ -15,7 +15,7 @@ log "own-question-took-long" {
   class  = "expected"
   moment = "any-time"
   regex  = "took too long.*quorate-availability|quorate-availability.*took too long"
-  what   = "quorate asks each member for a key all the while; an answer waits while a leader is elected. How long clients waited is measured by itself."
+  what   = "quorate continuously reads a key from each member, and these reads wait during a leader election. Client wait time is measured separately."
 }
 
 log "own-question-not-let-in" {
@@ -23,7 +23,7 @@ log "own-question-not-let-in" {
   class  = "expected"
   moment = "any-time"
   regex  = "invalid access.*quorate-availability"
-  what   = "quorate asks each member for a key all the while, as a guest where it has no user: that the member answers is what it wants to know."
+  what   = "quorate continuously reads a key from each member, as a guest if it has no credentials. It only needs to know that the member responds."
 }
 
 log "own-comparison-took-long" {
@@ -31,7 +31,7 @@ log "own-comparison-took-long" {
   class  = "expected"
   moment = "any-time"
   regex  = "request stats.*Maintenance/HashKV"
-  what   = "quorate has each member compute a hash of all its keys, to compare them; that takes longer than a usual request."
+  what   = "quorate has each member hash all of its keys to compare them, which takes longer than a normal request."
 }
 
 log "own-check-took-long" {
@@ -55,7 +55,7 @@ log "peer-stream-read-failed" {
   class  = "expected"
   moment = "member-down"
   regex  = "failed to (read|write|heartbeat) [0-9a-f]+ on (stream|pipeline)"
-  what   = "A message to or from a peer was under way when one side was stopped."
+  what   = "A peer message was in flight when one side was stopped."
 }
 
 log "peer-dial-refused" {
@@ -63,7 +63,7 @@ log "peer-dial-refused" {
   class  = "expected"
   moment = "member-down"
   regex  = "failed to dial [0-9a-f]+ on stream .*(connection refused|connection reset|EOF|request canceled|context canceled|operation was canceled|i/o timeout)"
-  what   = "The peer does not listen: it is down, or just starting."
+  what   = "The peer is not listening because it is down or still starting."
 }
 
 log "peer-does-not-know-us-yet" {
@@ -71,7 +71,7 @@ log "peer-does-not-know-us-yet" {
   class  = "expected"
   moment = "member-starts"
   regex  = "failed to find (local node|member|remote peer) [0-9a-f]+ in cluster|failed to find local node [0-9a-f]+|failed to find remote peer in cluster|failed to dial [0-9a-f]+ on stream .*(failed to find local node|could not recognize local member)"
-  what   = "Two members met before one of them had read the member list from its own data. It tries again at once."
+  what   = "Two members connected before one of them had loaded the member list from its data. The connection is retried immediately."
 }
 
 log "peer-inactive" {
@@ -79,7 +79,7 @@ log "peer-inactive" {
   class  = "expected"
   moment = "member-down"
   regex  = "(peer|the connection with) [0-9a-f]+ became (in)?active|peer became (in)?active"
-  what   = "A member saw a peer go, or come back."
+  what   = "A member noticed that a peer disconnected or reconnected."
 }
 
 log "peer-version-not-reached" {
@@ -87,7 +87,7 @@ log "peer-version-not-reached" {
   class  = "expected"
   moment = "member-down"
   regex  = "failed to reach the peer ?URL|cannot get the version of member|failed to get version of member|failed to get version"
-  what   = "The leader asks members for their versions; the one that is down does not answer."
+  what   = "The leader asks the members for their versions, and the member that is down does not respond."
 }
 
 log "peer-unhealthy-probe" {
@@ -95,7 +95,7 @@ log "peer-unhealthy-probe" {
   class  = "expected"
   moment = "member-down"
   regex  = "health check for peer [0-9a-f]+ could not connect|prober detected unhealthy status"
-  what   = "The health probe between members does not reach the one that is down."
+  what   = "The peer health probe cannot reach the member that is down."
 }
 
 log "old-peer-has-no-probe" {
@@ -103,7 +103,7 @@ log "old-peer-has-no-probe" {
   class   = "expected"
   moment  = "mixed-versions"
   regex   = "the connection to peer [0-9a-f]+ is unhealthy"
-  what    = "A 2.2 member probes its peers' health; a 2.1 peer knows no such probe."
+  what    = "A 2.2 member probes its peers' health, but a 2.1 peer does not support the probe."
   sources = ["guide Documentation/upgrade_2_2.md"]
 }
 
@@ -112,7 +112,7 @@ log "higher-version-seen" {
   class  = "expected"
   moment = "mixed-versions"
   regex  = "the (local )?etcd version [0-9.+a-z-]+ is not up-to-date|member [0-9a-f]+ has a higher version|leader found higher[- ]versioned member|local etcd version is not up-to-date"
-  what   = "The old leader sees members of a newer version. It ends with the last upgrade."
+  what   = "The old leader sees members with a newer version. This stops once the last member is upgraded."
 }
 
 log "downgrade-not-over-yet" {
@@ -120,7 +120,7 @@ log "downgrade-not-over-yet" {
   class   = "expected"
   moment  = "mixed-versions"
   regex   = "remotes server has mismatching etcd version|failed to cancel downgrade|failed to update storage version"
-  what    = "On a way down: the leader sees members that are not down yet, or ends what was ended already; a member's storage follows with its next look."
+  what    = "During a downgrade, the leader sees members that are not downgraded yet, or cancels a downgrade that is already over. A member's storage version follows at its next check."
   sources = ["code v3.6.14:server/etcdserver/version/monitor.go", "code v3.5.33:server/etcdserver/cluster_util.go", "observed 3.5.33, 3.6.14"]
 }
 
@@ -129,7 +129,7 @@ log "leader-lost" {
   class  = "expected"
   moment = "member-down"
   regex  = "lost leader [0-9a-f]+ at term|elected leader [0-9a-f]+ at term|became (follower|candidate|pre-candidate|leader) at term|is starting a new election|received MsgTimeoutNow|lost leader|elected leader"
-  what   = "Leadership moved, because the leader was stopped."
+  what   = "Leadership changed because the leader was stopped."
 }
 
 log "handover" {
@@ -137,7 +137,7 @@ log "handover" {
   class  = "expected"
   moment = "member-down"
   regex  = "starts leadership transfer|finished leadership transfer|skipped leadership transfer|sen(t|ds) MsgTimeoutNow to|leadership transfer (starting|starts|finished)|starts to transfer leadership"
-  what   = "A member that stops hands leadership over, or says that it had none."
+  what   = "A stopping member transfers leadership, or logs that it is not the leader."
 }
 
 log "stopped-by-signal" {
@@ -145,7 +145,7 @@ log "stopped-by-signal" {
   class  = "expected"
   moment = "member-down"
   regex  = "received (terminated|interrupt) signal|received signal; shutting down|closing etcd server|closed etcd server"
-  what   = "A member was told to stop."
+  what   = "A member received a signal to stop."
 }
 
 log "own-client-cut-at-stop" {
@@ -153,7 +153,7 @@ log "own-client-cut-at-stop" {
   class  = "expected"
   moment = "member-down"
   regex  = "grpc: addrConn[.](transportMonitor|resetTransport|createTransport)|grpc: Server[.](Serve|processUnaryRPC).*(transport is closing|use of closed|closed network connection|context canceled)|transport: loopyWriter|transport: http2Server[.]HandleStreams"
-  what   = "The gRPC library of a member lost a connection because that member, or the one at the other end, was stopped."
+  what   = "A member's gRPC library lost a connection because that member, or the one at the other end, was stopped."
 }
 
 log "listener-closed-at-stop" {
@@ -169,7 +169,7 @@ log "proposal-dropped-at-handover" {
   class  = "expected"
   moment = "member-down"
   regex  = "not forwarding to leader|dropping proposal|raft proposal dropped|no leader at term [0-9]+; dropping"
-  what   = "A proposal came while there was no leader; its client was told, and tries again."
+  what   = "A proposal arrived while there was no leader. The client gets an error and retries."
 }
 
 log "request-ended-by-the-stop" {
@@ -177,7 +177,7 @@ log "request-ended-by-the-stop" {
   class   = "expected"
   moment  = "member-down"
   regex   = "(etcdhttp|v2http): got unexpected response error \\(etcdserver: server stopped\\)"
-  what    = "A client's request was under way when the member was stopped. Clients go on with another endpoint."
+  what    = "A client request was in flight when the member was stopped. Clients continue with another endpoint."
   sources = ["observed 2.1.1, 3.1.20"]
 }
 
@@ -186,7 +186,7 @@ log "read-index-out-of-date" {
   class   = "expected"
   moment  = "any-time"
   regex   = "ignored out-of-date read index response"
-  what    = "A member had asked its leader how far reads may go, and the answer came after it had asked again: at an election, or while a member is stopped."
+  what    = "The leader's response to a read index request arrived after the member had sent a new request. This happens during an election or while a member is stopped."
   sources = ["observed 3.5.33", "code v3.5.33:server/etcdserver/v3_server.go"]
 }
 
@@ -195,7 +195,7 @@ log "message-after-the-stop" {
   class   = "expected"
   moment  = "member-down"
   regex   = "failed to process [rR]aft message.*raft: stopped"
-  what    = "A peer's message came when the member had stopped already."
+  what    = "A peer message arrived after the member had stopped."
   sources = ["observed 2.1.1, 3.1.20"]
 }
 
@@ -204,7 +204,7 @@ log "message-for-who-is-down" {
   class   = "expected"
   moment  = "member-down"
   regex   = "dropped internal [rR]aft message (to .*)?since .*sending buffer is full"
-  what    = "What a member had for one that is down did not fit into its buffer any more. It is sent again once that one is back."
+  what    = "The send buffer for a member that is down is full. The messages are sent again once that member is back."
   sources = ["observed 3.1.20", "code v3.1.20:rafthttp/peer.go", "code v3.4.23:etcdserver/api/rafthttp/peer.go"]
 }
 
@@ -213,7 +213,7 @@ log "read-lost-with-its-leader" {
   class   = "expected"
   moment  = "member-down"
   regex   = "timed out waiting for read index response"
-  what    = "A read waited for an answer of the leader that was stopped. Whoever asked was told so, and asks again."
+  what    = "A read was waiting for a response from the leader when the leader was stopped. The client gets an error and retries."
   sources = ["observed 3.1.20", "issue #9566"]
 }
 
@@ -222,7 +222,7 @@ log "request-lost-with-its-leader" {
   class  = "expected"
   moment = "member-down"
   regex  = "request timed out, possibly due to previous leader failure"
-  what   = "A request was with the leader when that was stopped. Whoever asked was told so, and asks again."
+  what   = "A request was in flight to the leader when the leader was stopped. The client gets an error and retries."
 }
 
 log "peer-connection-made" {
@@ -230,5 +230,5 @@ log "peer-connection-made" {
   class  = "expected"
   moment = "member-down"
   regex  = "established TCP streaming connection"
-  what   = "A peer is back."
+  what   = "A peer has reconnected."
 }

@@ -1,4 +1,4 @@
-# Lines that show that something has been reached. Gates look at the members' answers first; these are for people.
+# Log lines that mark progress. They are informational: gates rely on the members' responses first.
 
 sources = ["guide Documentation/upgrade_2_2.md", "guide Documentation/upgrades/upgrade_3_2.md", "observed 2.1.1 to 3.7.1"]
 
@@ -7,7 +7,7 @@ log "member-published" {
   class  = "success"
   moment = "member-starts"
   regex  = "published [{]Name:|published local member to cluster through raft"
-  what   = "A member is back: it has told the cluster who it is."
+  what   = "A member has restarted and published its attributes to the cluster."
 }
 
 log "ready-to-serve" {
@@ -15,7 +15,7 @@ log "ready-to-serve" {
   class  = "success"
   moment = "member-starts"
   regex  = "ready to serve client requests"
-  what   = "A member serves clients."
+  what   = "A member is serving clients."
 }
 
 log "cluster-version-updated" {
@@ -23,7 +23,7 @@ log "cluster-version-updated" {
   class  = "success"
   moment = "completion"
   regex  = "updated the cluster version from|updated cluster version|cluster version is updated|updating the cluster version from|updating cluster version"
-  what   = "The cluster version moved: the rung is complete."
+  what   = "The cluster version changed, so the rung is complete."
 }
 
 log "storage-version-updated" {
@@ -31,7 +31,7 @@ log "storage-version-updated" {
   class  = "success"
   moment = "completion"
   regex  = "updated storage version"
-  what   = "The database took its new version."
+  what   = "The storage version of the database was updated."
 }
 
 log "downgrade-ready" {
@@ -39,6 +39,6 @@ log "downgrade-ready" {
   class   = "success"
   moment  = "any-time"
   regex   = "The server is ready to downgrade|the cluster has been downgraded|Cluster version downgrade detected, forcing snapshot"
-  what    = "A way down that was asked for goes on."
+  what    = "A requested downgrade is making progress."
   sources = ["code v3.6.14:server/etcdserver/version/monitor.go", "observed 3.6.14"]
 }

@@ -1,4 +1,4 @@
-# Lines of an ordinary start that carry the level of a warning.
+# Log lines of a normal startup that have the warning level.
 
 sources = ["observed 2.1.1 to 3.7.1"]
 
@@ -7,7 +7,7 @@ log "starting" {
   class  = "expected"
   moment = "member-starts"
   regex  = "starting server[.][.][.] \\[version|starting an etcd server|restarting member|the server is already initialized as member before"
-  what   = "A member starts on the data that it has."
+  what   = "A member is starting from its existing data."
 }
 
 log "member-list-read" {
@@ -15,7 +15,7 @@ log "member-list-read" {
   class  = "expected"
   moment = "member-starts"
   regex  = "added (local )?member [0-9a-f]+|set the initial cluster version|set initial cluster version|set cluster version from store|enabled capabilities for version"
-  what   = "A member reads the member list and the cluster version from its data."
+  what   = "A member loads the member list and the cluster version from its data."
 }
 
 log "http-beside-tls" {
@@ -23,7 +23,7 @@ log "http-beside-tls" {
   class   = "expected"
   moment  = "member-starts"
   regex   = "(?i)scheme (of (client|peer) url [^ ]+ )?is http while"
-  what    = "One URL of the member is http, as on the loopback address, beside others with TLS: certificates do not count there."
+  what    = "The member has an http URL, for example on the loopback address, in addition to TLS URLs. Certificates are ignored on that URL."
   sources = ["observed 2.3.8 to 3.7.1"]
 }
 
@@ -32,7 +32,7 @@ log "default-data-dir" {
   class   = "expected"
   moment  = "member-starts"
   regex   = "no data-dir provided, using default data-dir"
-  what    = "The member is started without data-dir, and uses NAME.etcd in the folder that it is started in, as it did before."
+  what    = "The member was started without data-dir, and uses NAME.etcd in its working directory, as it did before."
   sources = ["observed 2.2.5", "code v3.5.33:server/etcdmain/etcd.go"]
 }
 
@@ -41,7 +41,7 @@ log "disk-of-its-own" {
   class   = "expected"
   moment  = "member-starts"
   regex   = "found invalid file(/dir lost[+]found under data dir| under data directory.*lost[+]found)"
-  what    = "The data directory is a disk of its own, and ext4 keeps a folder lost+found there. It does no harm."
+  what    = "The data directory is a dedicated disk, where ext4 keeps a lost+found directory. This is harmless."
   sources = ["observed 3.1.20", "code v3.5.33:server/etcdmain/etcd.go"]
 }
 
@@ -50,7 +50,7 @@ log "published-too-early" {
   class   = "expected"
   moment  = "member-starts"
   regex   = "failed to publish local member to cluster through raft.*too many requests"
-  what    = "A member that starts has not applied its log yet, and is more than 5,000 entries behind what it knows to be committed: it tries again until it has."
+  what    = "A starting member has not applied its log yet, and is more than 5,000 entries behind its commit index. It retries until it has caught up."
   sources = ["observed 3.6.14, 3.7.1", "code v3.6.14:server/etcdserver/server.go"]
 }
 
@@ -59,7 +59,7 @@ log "serves-plain-http" {
   class  = "expected"
   moment = "member-starts"
   regex  = "serving (insecure client requests|client traffic insecurely)"
-  what   = "Clients may come without TLS: so it is configured."
+  what   = "The member is configured to accept clients without TLS."
 }
 
 log "no-notify" {
@@ -67,7 +67,7 @@ log "no-notify" {
   class  = "expected"
   moment = "member-starts"
   regex  = "forgot to set Type=notify in systemd service file"
-  what   = "etcd would tell systemd that it is ready, and its unit does not listen: so it is configured."
+  what   = "etcd would notify systemd that it is ready, but its unit is not configured to listen for that."
 }
 
 log "simple-tokens" {
@@ -75,7 +75,7 @@ log "simple-tokens" {
   class  = "expected"
   moment = "member-starts"
   regex  = "simple token is not cryptographically signed"
-  what   = "The default kind of authentication token is in use; no matter while authentication is off."
+  what   = "The default authentication token type is in use. This does not matter while authentication is disabled."
 }
 
 log "unknown-environment-variable" {
@@ -83,7 +83,7 @@ log "unknown-environment-variable" {
   class  = "expected"
   moment = "member-starts"
   regex  = "unrecognized environment variable"
-  what   = "An ETCD_ variable that this version does not know is set; it has no effect."
+  what   = "An ETCD_ variable is set that this version does not know. It has no effect."
 }
 
 log "capnslog-deprecated" {
@@ -91,7 +91,7 @@ log "capnslog-deprecated" {
   class  = "expected"
   moment = "member-starts"
   regex  = "Deprecated '--logger=capnslog' flag is set"
-  what   = "3.4 says so whenever logger is not set to zap, by its own default too."
+  what   = "3.4 logs this whenever logger is not set to zap, even with the default logger."
 }
 
 log "one-port-for-http-and-grpc" {
@@ -99,7 +99,7 @@ log "one-port-for-http-and-grpc" {
   class  = "expected"
   moment = "member-starts"
   regex  = "Running http and grpc server on single port"
-  what   = "HTTP and gRPC share the client port, as they always did; listen-client-http-urls would part them."
+  what   = "HTTP and gRPC share the client port, as they always have. listen-client-http-urls would separate them."
 }
 
 log "storage-version-not-yet-known" {
@@ -107,7 +107,7 @@ log "storage-version-not-yet-known" {
   class   = "expected"
   moment  = "completion"
   regex   = "[Ff]ailed to (detect schema version|update storage version).*missing term information"
-  what    = "The cluster version has moved and the database of a 3.5 member has not seen a term yet; it gets its storage version a few seconds later."
+  what    = "The cluster version has changed, but the database of a former 3.5 member has not recorded a term yet. It gets its storage version a few seconds later."
   sources = ["observed 3.6.14"]
 }
 
@@ -116,7 +116,7 @@ log "no-systemd-to-tell" {
   class   = "expected"
   moment  = "member-starts"
   regex   = "failed to notify systemd for readiness"
-  what    = "A member that serves wanted to tell systemd so, and its unit does not ask for that (Type=simple)."
+  what    = "A serving member tried to notify systemd that it is ready, but its unit does not expect that (Type=simple)."
   sources = ["observed 2.2.5, 3.1.20"]
 }
 
@@ -125,7 +125,7 @@ log "v2-api-deprecated" {
   class   = "expected"
   moment  = "member-starts"
   regex   = "Flag `(experimental-)?enable-v2(v3)?` is deprecated"
-  what    = "The v2 API is served because an option says so; 3.6 has it no more."
+  what    = "An option enables the v2 API, which 3.6 removes."
   sources = ["observed 3.4.23, 3.5.33"]
 }
 
@@ -134,7 +134,7 @@ log "option-deprecated" {
   class  = "expected"
   moment = "member-starts"
   regex  = "--[a-z0-9-]+ is deprecated in v?3[.]"
-  what   = "An option that is set has another name from this version on, or goes with a later one. The plan of the rung that ends it says what to write."
+  what   = "An option that is set is renamed in this version or removed in a later one. The plan for the rung that removes it shows the replacement."
 }
 
 log "discovery-token-not-used" {
@@ -142,7 +142,7 @@ log "discovery-token-not-used" {
   class  = "expected"
   moment = "member-starts"
   regex  = "discovery token ignored since a cluster has already been initialized"
-  what   = "The address by which the cluster once found itself is still set; it is of no use any more."
+  what   = "The discovery URL that bootstrapped the cluster is still set, but is no longer used."
 }
 
 log "gateway-common-name-ignored" {
@@ -150,5 +150,5 @@ log "gateway-common-name-ignored" {
   class  = "expected"
   moment = "any-time"
   regex  = "ignoring common name in gRPC-gateway proxy request"
-  what   = "A client of the JSON gateway came with a certificate: its common name is no user there. One line for each request."
+  what   = "A JSON gateway client presented a certificate, but the gateway does not use its common name as a user name. etcd logs this for each request."
 }

@@ -1,4 +1,4 @@
-# Lines that show that something is wrong, and the cause where it is known.
+# Log lines that indicate a problem, with the cause if it is known.
 
 sources = ["observed 2.1.1 to 3.7.1"]
 
@@ -16,7 +16,7 @@ log "leftover-v2-entry-3.6" {
   class   = "trouble"
   regex   = "detected disallowed v2 WAL for stage"
   cause   = "leftover-v2-entries-3.6"
-  what    = "A v2 entry stands in the WAL behind the last raft snapshot."
+  what    = "The WAL has a v2 entry after the last raft snapshot."
   sources = ["issue #20870", "observed 3.6.14"]
 }
 
@@ -25,7 +25,7 @@ log "leftover-v2-entry-3.7" {
   class   = "trouble"
   regex   = "unmarshal should never fail"
   cause   = "leftover-v2-entries-3.7"
-  what    = "An entry in the old form stands in the WAL behind the last raft snapshot."
+  what    = "The WAL has an entry in the old format after the last raft snapshot."
   sources = ["observed 3.7.1"]
 }
 
@@ -34,7 +34,7 @@ log "v2-content-found" {
   class   = "trouble"
   regex   = "detected disallowed custom content in v2store"
   cause   = "no-v2-content"
-  what    = "There is content of the v2 API in the data: keys, directories, users or roles."
+  what    = "The data has v2 API content: keys, directories, users or roles."
   sources = ["issue #20809"]
 }
 
@@ -43,7 +43,7 @@ log "too-many-learners" {
   class   = "trouble"
   regex   = "too many learner members in cluster"
   cause   = "members-remembered-wrongly"
-  what    = "The v3 database remembers learners that were promoted long ago."
+  what    = "The v3 database still lists members as learners that were promoted long ago."
   sources = ["issue #19557"]
 }
 
@@ -52,7 +52,7 @@ log "listen-url-is-a-name" {
   class   = "trouble"
   regex   = "expected IP in URL for binding"
   cause   = "listen-urls-are-ips"
-  what    = "A listen URL has a name for a host."
+  what    = "A listen URL has a host name instead of an IP address."
   sources = ["observed 3.2.32"]
 }
 
@@ -61,7 +61,7 @@ log "option-set-twice" {
   class   = "trouble"
   regex   = "conflicting environment variable"
   cause   = "option-in-one-place"
-  what    = "An option is set as an argument and in the environment."
+  what    = "An option is set both as a flag and in the environment."
   sources = ["observed 3.4.23"]
 }
 
@@ -70,7 +70,7 @@ log "unknown-flag" {
   class   = "trouble"
   regex   = "flag provided but not defined"
   cause   = "options-accepted"
-  what    = "An argument that this version does not know."
+  what    = "This version does not know one of the flags."
   sources = ["observed 2.0.13 to 3.7.1"]
 }
 
@@ -79,7 +79,7 @@ log "bad-flag-value" {
   class   = "trouble"
   regex   = "invalid value \"[^\"]*\" for flag|error verifying flags|failed to verify flags|is removed in v3[.]5"
   cause   = "options-accepted"
-  what    = "A value that this version does not take."
+  what    = "This version does not accept the value of an option."
   sources = ["observed 3.4.23, 3.5.30"]
 }
 
@@ -97,7 +97,7 @@ log "retention-in-quotes" {
   class   = "trouble"
   regex   = "cannot unmarshal string into Go struct field .*auto-compaction-retention"
   cause   = "retention-without-quotes"
-  what    = "auto-compaction-retention is in quotes in the config file, which 3.1 and 3.2 do not read."
+  what    = "auto-compaction-retention is quoted in the config file, which 3.1 and 3.2 cannot parse."
   sources = ["observed 3.1.20, 3.2.32"]
 }
 
@@ -105,8 +105,8 @@ log "cannot-go-down" {
   in      = "2.2+"
   class   = "trouble"
   regex   = "cluster cannot be downgraded|invalid downgrade"
-  what    = "An old binary was started after the cluster version had moved. The data is untouched; the newer binary starts again."
-  fix     = "The newer binary again; the rollback rule of the rung says what else is left."
+  what    = "An old binary was started after the cluster version had changed. The data is unchanged, and the newer binary can still start on it."
+  fix     = "Start the newer binary again. The rung's rollback rule lists the remaining options."
   sources = ["observed 2.2.5 to 3.6.14"]
 }
 
@@ -124,7 +124,7 @@ log "wal-of-3.0" {
   class   = "trouble"
   regex   = "makeslice: len out of range"
   cause   = "rollback-2.3-3.0"
-  what    = "A 2.x binary reads a WAL of 3.0."
+  what    = "A 2.x binary tried to read a WAL written by 3.0."
   sources = ["issue kubernetes/kubernetes#42660", "observed 2.3.8"]
 }
 
@@ -132,8 +132,8 @@ log "member-without-attributes" {
   in      = "2.2"
   class   = "trouble"
   regex   = "nodeToMember should never fail"
-  what    = "The member's data about the member list is damaged."
-  fix     = "Stop it and restore that member."
+  what    = "The member's copy of the member list is corrupt."
+  fix     = "Stop the member and restore it."
   sources = ["issue #5348"]
 }
 
@@ -141,7 +141,7 @@ log "wal-file-missing" {
   in      = "all"
   class   = "trouble"
   regex   = "wal: file not found"
-  what    = "A WAL file is not there: purged at the wrong moment (before 3.2.28, 3.3.18, 3.4.4) or deleted."
+  what    = "A WAL file is missing. It was deleted, or purged at the wrong moment (before 3.2.28, 3.3.18, 3.4.4)."
   sources = ["issue #11308"]
 }
 
@@ -149,7 +149,7 @@ log "wal-crc-mismatch" {
   in      = "all"
   class   = "trouble"
   regex   = "crc mismatch"
-  what    = "A WAL record does not have the checksum that it should (a defect of 3.3.21 and 3.4.8, or a broken disk)."
+  what    = "A WAL record has the wrong checksum (a bug in 3.3.21 and 3.4.8, or a faulty disk)."
   sources = ["issue #11918"]
 }
 
@@ -166,7 +166,7 @@ log "storage-version-not-supported" {
   in      = "3.6+"
   class   = "trouble"
   regex   = "unsupported storage version|storage version .* is not supported"
-  what    = "The database is of a newer minor than this binary."
+  what    = "The database is from a newer minor version than this binary."
   sources = ["code v3.6.14:server/storage/schema/schema.go"]
 }
 
@@ -175,17 +175,18 @@ log "certificate-refused" {
   class   = "trouble"
   regex   = "tls: .* does not match any of DNSNames|tls: .* is not in (the )?(IPs|list)|rejected connection from .*certificate|x509: certificate (is valid for|relies on legacy|has expired|signed by unknown authority)"
   cause   = "peer-certificates-name-hosts"
-  what    = "A connection was refused for its certificate."
+  what    = "A connection was rejected because of its certificate."
   sources = ["code v3.2.32:pkg/transport/listener_tls.go"]
 }
 
-# Not the alarm alone: a member that starts tells again of those in its log that were disarmed long ago.
+# The alarm line alone is not matched, because a starting member logs old alarms from its raft log again, even if they
+# were disarmed long ago.
 log "no-space" {
   in      = "3.0+"
   class   = "trouble"
   regex   = "/health.*NOSPACE|database space exceeded|no space left on device"
   cause   = "no-alarms"
-  what    = "The quota of the database or the disk is used up."
+  what    = "The database quota is exhausted, or the disk is full."
   sources = ["code v3.0.17:etcdserver/quota.go"]
 }
 
@@ -194,7 +195,7 @@ log "data-corrupt" {
   class   = "trouble"
   regex   = "alarm:CORRUPT|found data inconsistency|checkInitialHashKV failed|data corrupted"
   cause   = "no-alarms"
-  what    = "Members do not hold the same data."
+  what    = "The members' data is inconsistent."
   sources = ["code v3.3.27:etcdserver/corrupt.go"]
 }
 
@@ -202,14 +203,14 @@ log "panic" {
   in    = "all"
   class = "trouble"
   regex = "^panic: |^fatal error: |^goroutine [0-9]+ \\[running\\]|\"level\":\"(panic|fatal|dpanic)\"|^[0-9: .-]+ C [|] "
-  what  = "The process ended by itself; the lines around this one say why."
+  what  = "The process crashed. The surrounding lines show why."
 }
 
 log "no-leader" {
   in      = "all"
   class   = "trouble"
   regex   = "stepped down to follower since quorum is not active"
-  what    = "A leader lost sight of a quorum of members."
+  what    = "A leader lost contact with a quorum of members."
   sources = ["observed 3.2.32"]
 }
 
@@ -217,6 +218,6 @@ log "suspect-words" {
   in      = "all"
   class   = "suspect"
   regex   = "(?i)error|fail|cannot|could not|panic|fatal|unhealthy|timed out|timeout|refused|exceeded|overloaded|too long|corrupt|invalid|unable|not up-to-date|higher version|WARNING"
-  what    = "In a line without a level, one of these words makes it worth showing."
+  what    = "A line without a log level is shown if it contains one of these words."
   sources = ["observed 2.1.1"]
 }

@@ -1,13 +1,13 @@
 rung "3.1" "3.2" {
-  what    = "From 3.1 to 3.2: listen URLs must be addresses, certificates of peers must name their hosts, more raft entries are kept in memory, limits of requests can be set."
+  what    = "From 3.1 to 3.2: listen URLs must use IP addresses, peer certificates must name their hosts, more raft entries are kept in memory, and request limits are configurable."
   sources = ["guide Documentation/upgrades/upgrade_3_2.md"]
 
   hazard "v2-only-data-3.2" {
     hazard  = { snapshot-ahead-of-database = { refused_by = "3.1.17+" } }
     cure    = "v3-write-on-old-version"
-    what    = "Where only v2 keys were ever written, 3.2 panics at start: a raft snapshot is newer than the v3 database, or the database is missing."
-    why     = "3.2 takes a snapshot without its database for lost data."
-    fix     = "quorate puts one key by the v3 API and deletes it again, before the first stop. By hand: the same while all members run the old version, applied on every member. Never move or delete member/snap/db."
+    what    = "If only v2 keys were ever written, 3.2 panics at startup because a raft snapshot is newer than the v3 database, or the database is missing."
+    why     = "3.2 treats a snapshot without a matching database as data loss."
+    fix     = "quorate writes and deletes one key through the v3 API before it stops the first member. To fix this manually, do the same while all members run the old version, and wait until every member has applied it. Never move or delete member/snap/db."
     sources = ["guide Documentation/upgrades/upgrade_3_2.md", "issue #9480", "observed 3.0.17, 3.1.20"]
   }
 
@@ -15,8 +15,8 @@ rung "3.1" "3.2" {
     general = true
     affects = "members-without"
     options = ["snapshot-count"]
-    what    = "snapshot-count is 100,000 instead of 10,000 by default: more raft entries stay in memory, and a slow follower has more time to catch up."
-    fix     = "Set snapshot-count=10000 to keep what was."
+    what    = "The default snapshot-count rises from 10,000 to 100,000. More raft entries stay in memory, and a slow follower has more time to catch up."
+    fix     = "Set snapshot-count=10000 to keep the old behavior."
     sources = ["guide Documentation/upgrades/upgrade_3_2.md", "issue #7160"]
   }
 
@@ -25,108 +25,108 @@ rung "3.1" "3.2" {
     to      = "3.2.10+"
     affects = "members-without"
     options = ["max-request-bytes"]
-    what    = "Requests above 1.5 MiB are refused unless max-request-bytes says otherwise."
+    what    = "Requests above 1.5 MiB are rejected unless max-request-bytes sets another limit."
   }
 
   change "peer-certificates-are-checked" {
     affects = "members-with-peer-tls"
-    what    = "A TLS connection is refused where the addresses in the other side's certificate do not match the address that it comes from; DNS names in it are looked up. 3.1 had no such check."
-    why     = "From 3.2.2 on a matching IP is enough; 3.2.5 looks the other way round for wildcards; from 3.2.28 on experimental-peer-skip-client-san-verification turns it off."
+    what    = "A TLS connection is rejected if the addresses in the remote certificate do not match the connection's source address. DNS names in the certificate are resolved. 3.1 had no such check."
+    why     = "From 3.2.2, a matching IP address is enough. 3.2.5 adds a reverse lookup for wildcards. From 3.2.28, experimental-peer-skip-client-san-verification disables the check."
     sources = ["changelog 3.2", "code v3.2.32:pkg/transport/listener_tls.go"]
   }
 
   change "common-name-is-the-user" {
     affects = "members-with"
     options = ["client-cert-auth"]
-    what    = "With authentication on and client-cert-auth, 3.2 takes the common name of a client's certificate for its user, and does not look at the user and password that the client gives: one whose common name is no user is denied. 3.1 goes by user and password alone; 3.3 looks at those first."
-    fix     = "Where authentication is on: add a user for the common name of each client's certificate, quorate's too (with the role root)."
+    what    = "With authentication and client-cert-auth enabled, 3.2 uses the common name of a client's certificate as its user name, and ignores the user name and password that the client sends. A client whose common name is not a user is denied. 3.1 uses only the user name and password, and 3.3 checks them first."
+    fix     = "If authentication is enabled, add a user for the common name of each client certificate, including quorate's (with the root role)."
     sources = ["observed 3.1.20, 3.2.32, 3.3.27, 3.4.23, 3.6.14"]
   }
 
   advisory "time-to-live-of-a-missing-lease" {
     audience = "go-clients"
-    what     = "Lease.TimeToLive of a lease that does not exist answers TTL -1 and no error; before, it answered lease.ErrLeaseNotFound."
-    why      = "An error said that the call had failed, and it had not."
-    fix      = "When you build against the 3.2 client: look whether TTL is -1."
+    what     = "For a lease that does not exist, Lease.TimeToLive returns TTL -1 and no error. It used to return lease.ErrLeaseNotFound."
+    why      = "The error suggested that the call had failed when it had not."
+    fix      = "When you build against the 3.2 client, check whether TTL is -1."
     sources  = ["guide Documentation/upgrades/upgrade_3_2.md", "issue #7305"]
   }
 
   advisory "new-from-config-file-moved" {
     audience = "go-clients"
-    what     = "clientv3.NewFromConfigFile is now NewConfig of the package clientv3/yaml."
-    why      = "Not every program should need a YAML library."
-    fix      = "When you build against the 3.2 client: import clientv3/yaml, and call yaml.NewConfig."
+    what     = "clientv3.NewFromConfigFile is now NewConfig in the clientv3/yaml package."
+    why      = "The client no longer forces a YAML dependency on every application."
+    fix      = "When you build against the 3.2 client, import clientv3/yaml and call yaml.NewConfig."
   }
 
   advisory "grpc-1.7.5" {
     to       = "3.2.10+"
     audience = "go-clients"
-    what     = "The Go client of 3.2.10 needs grpc-go 1.7.5 (before: 1.2.1)."
-    why      = "The balancer of the client was rewritten on it."
-    fix      = "Raise grpc-go together with the client: another one does not compile, or misses endpoints that fail."
+    what     = "The 3.2.10 Go client requires grpc-go 1.7.5 (previously 1.2.1)."
+    why      = "The client's balancer was rewritten for that version."
+    fix      = "Upgrade grpc-go together with the client. Other versions do not compile, or do not detect failed endpoints."
   }
 
   advisory "client-logger-v2" {
     to       = "3.2.10+"
     audience = "go-clients"
-    what     = "clientv3.SetLogger takes a grpclog.LoggerV2; a log.Logger no longer fits."
-    why      = "grpc-go took log.Logger away."
-    fix      = "When you build against the client of 3.2.10 or later: give it a grpclog.LoggerV2, such as grpclog.NewLoggerV2 makes."
+    what     = "clientv3.SetLogger takes a grpclog.LoggerV2, and no longer accepts a log.Logger."
+    why      = "grpc-go dropped support for log.Logger."
+    fix      = "When you build against client 3.2.10 or later, pass a grpclog.LoggerV2, for example from grpclog.NewLoggerV2."
   }
 
   advisory "dial-timeout-error" {
     to       = "3.2.10+"
     audience = "go-clients"
     what     = "A dial that times out returns context.DeadlineExceeded instead of grpc.ErrClientConnTimeout."
-    why      = "grpc-go took its own error away."
-    fix      = "When you build against the client of 3.2.10 or later: compare with context.DeadlineExceeded."
+    why      = "grpc-go removed its own error."
+    fix      = "When you build against client 3.2.10 or later, compare the error with context.DeadlineExceeded."
     sources  = ["guide Documentation/upgrades/upgrade_3_2.md", "issue #8504"]
   }
 
   advisory "request-size-of-clients" {
     to       = "3.2.10+"
     audience = "go-clients"
-    what     = "Servers take requests up to max-request-bytes (1.5 MiB); clients of 3.2.12 and later send up to 2 MiB and receive without a limit unless told otherwise. Clients of 3.2.10 and 3.2.11 receive 4 MiB at most."
-    why      = "Both ends have a limit of their own, and the smaller one counts."
-    fix      = "Where values are larger: set max-request-bytes on all members, and MaxCallSendMsgSize and MaxCallRecvMsgSize in the clients."
+    what     = "Servers accept requests up to max-request-bytes (1.5 MiB). By default, clients from 3.2.12 send up to 2 MiB and have no receive limit. Clients 3.2.10 and 3.2.11 receive at most 4 MiB."
+    why      = "The client and the server each have a limit, and the smaller one applies."
+    fix      = "For larger values, set max-request-bytes on all members, and MaxCallSendMsgSize and MaxCallRecvMsgSize in the clients."
   }
 
   advisory "wrapper-functions-take-the-client" {
     to       = "3.2.12+"
     audience = "go-clients"
-    what     = "NewKVFromKVClient, NewClusterFromClusterClient, NewLeaseFromLeaseClient, NewMaintenanceFromMaintenanceClient and NewWatchFromWatchClient take the client as one more argument."
-    why      = "The options for calls of the client were not used otherwise."
-    fix      = "When you build against the client of 3.2.12 or later: give them the client that they belong to."
+    what     = "NewKVFromKVClient, NewClusterFromClusterClient, NewLeaseFromLeaseClient, NewMaintenanceFromMaintenanceClient and NewWatchFromWatchClient take the client as an additional argument."
+    why      = "Without it, they did not use the client's call options."
+    fix      = "When you build against client 3.2.12 or later, pass these functions the client that they belong to."
     sources  = ["guide Documentation/upgrades/upgrade_3_2.md", "issue #9047"]
   }
 
   advisory "certificates-of-clients-are-checked" {
     audience = "all-clients"
-    what     = "A client certificate that names IP addresses is refused from any other address."
-    why      = "From 3.2 on a member compares the addresses in a certificate with where the connection comes from."
-    fix      = "Issue client certificates without IP addresses, or with all that the client connects from."
+    what     = "A client certificate that lists IP addresses is rejected from any other address."
+    why      = "From 3.2, a member compares the addresses in a certificate with the connection's source address."
+    fix      = "Issue client certificates without IP addresses, or with every address that the client connects from."
     sources  = ["changelog 3.2", "code v3.2.32:pkg/transport/listener_tls.go"]
   }
 
   advisory "new-features-wait-for-the-last-member-3.2" {
     audience = "all-clients"
-    what     = "Until all members run 3.2 the cluster works as 3.1: nothing new of 3.2 can be used before."
+    what     = "Until all members run 3.2, the cluster behaves as 3.1 and no new 3.2 feature can be used."
     why      = "The cluster version is that of the oldest member."
-    fix      = "Turn new things on once `quorate apply` has said that it is done."
+    fix      = "Enable new features once `quorate apply` reports that it has finished."
   }
 
   advisory "test-in-staging-3.2" {
     audience = "operators"
-    what     = "Test what relies on etcd with 3.2 in a staging place before this one."
-    why      = "Both upgrade guides ask for it: what your programs make of a new version only they can tell."
-    fix      = "Run `quorate apply` on a copy first: `quorate restore` makes one from a backup."
+    what     = "Test the applications that rely on etcd against 3.2 in a staging environment first."
+    why      = "Both upgrade guides recommend it. Only a test shows how your applications behave with a new version."
+    fix      = "Run `quorate apply` on a copy of the cluster first. `quorate restore` creates one from a backup."
   }
 
   advisory "reads-in-flight-at-a-hand-over-3.2" {
     audience = "all-clients"
-    what     = "A linearizable read that is in flight through a member when leadership moves may be forgotten; it, and all that come after it through that member, then wait up to 7 s. Give clients a timeout, and let them try the next member."
-    why      = "The member waits for an answer of a leader that is none any more."
-    fix      = "Give clients a timeout, and let them try the next member."
+    what     = "A linearizable read that is in flight when leadership changes may be dropped. That read, and all later reads through the same member, then wait up to 7 s. Give clients a timeout, and have them retry on the next member."
+    why      = "The member waits for a response from the former leader."
+    fix      = "Give clients a timeout, and have them retry on the next member."
     sources  = ["issue #9566", "observed 3.2.32"]
   }
 
@@ -136,8 +136,8 @@ rung "3.1" "3.2" {
     old_binary       = "refuses"
     exit_code        = 1
     message          = "cluster cannot be downgraded"
-    what             = "While one member still runs 3.1 the cluster is at 3.1: put the 3.1 binary back. Once the cluster version is 3.2: only the rollback points or a restore."
-    why              = "The guide calls going back after completion not possible; 3.1 sees the cluster version at start and exits before it changes anything."
+    what             = "While any member still runs 3.1, the cluster version is 3.1, so restore the 3.1 binary. Once the cluster version is 3.2, use the rollback points or restore a backup."
+    why              = "The guide says that a completed upgrade cannot be rolled back. 3.1 checks the cluster version at startup and exits before it changes anything."
     sources          = ["guide Documentation/upgrades/upgrade_3_2.md", "observed 3.1.20, 3.2.32"]
   }
 }

@@ -1,66 +1,66 @@
 rung "3.2" "3.3" {
-  what    = "From 3.2 to 3.3: /health knows alarms, HashKV and MoveLeader appear, compaction by time changes its cadence."
+  what    = "From 3.2 to 3.3: /health reports alarms, HashKV and MoveLeader are added, and the schedule of periodic compaction changes."
   sources = ["guide upgrades/upgrade_3_3.md"]
 
   requirement "patch-3.2.31-with-auth" {
     check    = "minimum-patch"
     at_least = "3.2.31"
     when     = "auth-enabled"
-    what     = "With authentication on, all members run 3.2.31 or later."
-    why      = "With leases that expire while versions are mixed, older patches apply them differently, and members' data differ from then on."
-    fix      = "Take all members to 3.2.32 first."
+    what     = "With authentication enabled, all members run 3.2.31 or later."
+    why      = "Older patch releases handle leases that expire while versions are mixed differently, and the members' data then diverges."
+    fix      = "Upgrade all members to 3.2.32 first."
     sources  = ["guide upgrades/upgrade_3_3.md", "issue #11689", "issue #11691"]
   }
 
   hazard "auth-and-leases-while-mixed" {
     hazard  = "leases-expire-differently"
     cure    = { patch-first = { at_least = "3.2.31" } }
-    what    = "With authentication on, leases that expire while 3.2 before 3.2.31 and 3.3 are mixed make the data of members differ; so does a LeaseRevoke without the right, sent to a 3.3 member."
-    why     = "3.3 and 3.2 before 3.2.31 judge differently who may revoke a lease, and each applies the entry by its own judgement."
-    fix     = "Take all members to 3.2.31 or later first: quorate does so where authentication is on."
+    what    = "With authentication enabled, the members' data diverges if leases expire while 3.3 is mixed with a 3.2 release before 3.2.31. An unauthorized LeaseRevoke that is sent to a 3.3 member has the same effect."
+    why     = "3.3 and 3.2 releases before 3.2.31 disagree on who may revoke a lease, and each member applies the entry by its own rules."
+    fix     = "Upgrade all members to 3.2.31 or later first. quorate does this if authentication is enabled."
     sources = ["guide upgrades/upgrade_3_3.md", "issue #11689", "issue #11691"]
   }
 
   change "compaction-cadence-3.3" {
     affects = "members-with"
     options = ["auto-compaction-retention"]
-    what    = "Periodic compaction runs at another cadence in 3.3.0 to 3.3.2, and at yet another from 3.3.3 on."
+    what    = "The schedule of periodic compaction changes in 3.3.0 to 3.3.2, and changes again in 3.3.3."
     sources = ["changelog 3.3"]
   }
 
   advisory "health-false-on-alarms" {
     audience = "monitoring"
-    what     = "/health answers 503 and \"false\" on any alarm and without a leader; the blank after the colon in its answer is gone."
-    why      = "A member that takes no writes is not well."
-    fix      = "See what asks for /health (load balancers, probes of containers): it takes a member out while an alarm is on. Compare the answer as JSON, not as text."
+    what     = "/health returns 503 and \"false\" if any alarm is active or there is no leader. The response no longer has a space after the colon."
+    why      = "A member that accepts no writes is unhealthy."
+    fix      = "Review whatever polls /health (load balancers, container probes), because it will take a member out of service while an alarm is active. Parse the response as JSON instead of comparing text."
   }
 
   advisory "gateway-moves-to-v3beta" {
     audience = "all-clients"
     what     = "The JSON gateway moves from /v3alpha to /v3beta (the old path is still redirected)."
-    why      = "The API left its alpha, and its path says so."
-    fix      = "Change the path in what talks JSON to etcd; 3.4 takes the old one away."
+    why      = "The API is no longer alpha, and the path reflects that."
+    fix      = "Update the path in JSON gateway clients. 3.4 removes the old one."
   }
 
   advisory "client-send-limit-3.3" {
     audience = "go-clients"
-    what     = "The Go client sends 2 MiB at most unless told otherwise; errors of Snapshot are typed; golang.org/x/net/context is gone from its functions."
-    why      = "Servers refuse larger requests in any case: the client now says so first."
-    fix      = "Where a program sends more: set MaxCallSendMsgSize in clientv3.Config, and max-request-bytes on the members."
+    what     = "The Go client sends at most 2 MiB by default. Snapshot returns typed errors. The client's functions no longer use golang.org/x/net/context."
+    why      = "Servers reject larger requests anyway, so the client now fails first."
+    fix      = "If an application sends more, set MaxCallSendMsgSize in clientv3.Config, and max-request-bytes on the members."
   }
 
   advisory "lease-timetolive-text" {
     audience = "command-line"
-    what     = "The text of etcdctl lease timetolive for a missing lease has changed."
-    why      = "It said that a lease had expired which was never there."
-    fix      = "Where a script reads that text: ask for `-w json`."
+    what     = "The output of etcdctl lease timetolive for a missing lease has changed."
+    why      = "It reported a lease that never existed as expired."
+    fix      = "Use `-w json` in scripts that parse this output."
   }
 
   advisory "reads-in-flight-at-a-hand-over-3.3" {
     audience = "all-clients"
-    what     = "A linearizable read that is in flight through a member when leadership moves may be forgotten; it, and all that come after it through that member, then wait up to 7 s. Give clients a timeout, and let them try the next member."
-    why      = "The member waits for an answer of a leader that is none any more."
-    fix      = "Give clients a timeout, and let them try the next member."
+    what     = "A linearizable read that is in flight when leadership changes may be dropped. That read, and all later reads through the same member, then wait up to 7 s. Give clients a timeout, and have them retry on the next member."
+    why      = "The member waits for a response from the former leader."
+    fix      = "Give clients a timeout, and have them retry on the next member."
     sources  = ["issue #9566"]
   }
 
@@ -70,7 +70,7 @@ rung "3.2" "3.3" {
     old_binary       = "refuses"
     exit_code        = 1
     message          = "cluster cannot be downgraded"
-    what             = "While one member still runs 3.2: put the 3.2 binary back. Afterwards 3.2 refuses to start, and leaves the data as it is."
+    what             = "While any member still runs 3.2, restore the 3.2 binary. After that, 3.2 refuses to start and leaves the data unchanged."
     sources          = ["observed 3.2.32, 3.3.27"]
   }
 }

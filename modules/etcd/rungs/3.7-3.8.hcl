@@ -1,5 +1,6 @@
-# All that is known of 3.8, in one file: there are only pre-releases of it, which a spec has to allow. What other files
-# say of "3.7+" holds for 3.8 as well. When it is out: latest, released, support = "supported", and what its guide says.
+# Everything known about 3.8. It has only pre-releases so far, which a spec must explicitly allow. Facts that other
+# files state for "3.7+" also apply to 3.8. When 3.8 is released, update latest and released, set support = "supported",
+# and add the facts from its upgrade guide.
 
 minor "3.8" {
   latest   = "3.8.0-alpha.0"
@@ -12,19 +13,19 @@ minor "3.8" {
 }
 
 rung "3.7" "3.8" {
-  what    = "From 3.7 to 3.8: there are only pre-releases of 3.8, and no guide for it yet. What is said here was read in 3.8.0-alpha.0 and seen with it."
+  what    = "From 3.7 to 3.8: 3.8 has only pre-releases and no upgrade guide yet. These facts come from reading and running 3.8.0-alpha.0."
   sources = ["code v3.8.0-alpha.0:server/storage/schema/schema.go", "observed 3.7.1, 3.8.0-alpha.0"]
 
   change "alpha-without-fixes-of-3.7.1" {
     affects = "every-member"
-    what    = "3.8.0-alpha.0 lacks fixes that 3.7.1 has: it sets no time for the headers of a request, and no bound on what peers send about leases."
-    fix     = "Nothing that has to last on a pre-release."
+    what    = "3.8.0-alpha.0 lacks fixes that are in 3.7.1: it has no timeout for request headers, and no size limit on lease requests from peers."
+    fix     = "Do not run a pre-release on a cluster that you need to keep."
     sources = ["code v3.8.0-alpha.0:server/embed/serve.go", "code v3.7.1:server/embed/serve.go", "code v3.7.1:server/lease/leasehttp/http.go"]
   }
 
   proof "proof-storage-version-3.8" {
     proof = "storage-version"
-    what  = "Every member's storage version is 3.8: it follows the cluster version within seconds."
+    what  = "Every member's storage version is 3.8. It follows the cluster version within seconds."
   }
 
   rollback "rollback-3.7-3.8" {
@@ -33,12 +34,12 @@ rung "3.7" "3.8" {
     old_binary       = "refuses"
     exit_code        = 1
     message          = "invalid downgrade|is not supported"
-    what             = "While one member still runs 3.7: put the 3.7 binary back. Afterwards: the Downgrade API."
+    what             = "While any member still runs 3.7, restore the 3.7 binary. After that, use the Downgrade API."
   }
 
   downgrade "downgrade-3.8-3.7" {
     means = "downgrade-api"
-    what  = "validate, enable, wait until cluster version and storage version of all members are 3.7, then the 3.7 binary one by one, leader last."
+    what  = "Validate and enable the downgrade, and wait until the cluster version and every member's storage version are 3.7. Then switch the members to the 3.7 binary one at a time, the leader last."
   }
 }
 
@@ -47,6 +48,6 @@ restore "v3-restore-3.8" {
   into    = "3.8+"
   saves   = "v3"
   means   = "etcdutl-snapshot-restore"
-  what    = "A database of 3.8 has a storage version: only 3.8 and later may start on it."
+  what    = "A 3.8 database has a storage version, so only 3.8 and later can start on it."
   sources = ["code v3.8.0-alpha.0:server/storage/schema/schema.go", "observed 3.8.0-alpha.0; 3.7.1 does not start on it"]
 }

@@ -1,4 +1,4 @@
-//! Archives that somebody might serve, by mistake or on purpose.
+//! Tests with malformed and malicious archives.
 
 use std::io::{Seek, Write};
 
@@ -15,11 +15,11 @@ fn program(arch: &str) -> Vec<u8> {
     [elf(arch), vec![0xab; 50_000]].concat()
 }
 
-/// An archive's entries, written as they are given: no path is made safe on the way.
+/// A tar archive whose entries are written exactly as given, without sanitizing their paths.
 struct Tar(Vec<u8>);
 
 impl Tar {
-    /// What upstream ships: documents, a folder, three programs.
+    /// Returns an archive like upstream's, with documents, a directory and three programs.
     fn good() -> Self {
         let mut tar = Self(Vec::new());
         tar.add(&format!("{TOP}/"), EntryType::Directory, b"");
@@ -61,7 +61,7 @@ impl Tar {
     }
 }
 
-/// Unpacks `bytes`; the folder is given back so that what was written can be looked at.
+/// Unpacks `bytes`, and also returns the directory so that the test can inspect what was written.
 fn try_unpack(bytes: &[u8], limits: Limits) -> (tempfile::TempDir, Result<BTreeMap<String, Binary>, String>) {
     let dir = tempfile::tempdir().unwrap();
     let into = dir.path().join("a/b/into");
@@ -79,7 +79,7 @@ fn try_unpack(bytes: &[u8], limits: Limits) -> (tempfile::TempDir, Result<BTreeM
 fn refusal(tar: &Tar) -> String {
     let (dir, result) = try_unpack(&tar.gzip(), Limits::default());
     for entry in std::fs::read_dir(dir.path()).unwrap() {
-        assert_eq!(entry.unwrap().file_name(), "a", "nothing is written beside the folder");
+        assert_eq!(entry.unwrap().file_name(), "a", "nothing is written outside the target directory");
     }
     result.unwrap_err()
 }
@@ -108,7 +108,7 @@ fn an_older_release_has_no_etcdutl() {
 fn paths_that_lead_out_are_refused() {
     for path in ["/etc/passwd", "../evil", &format!("{TOP}/../../evil"), &format!("{TOP}/../{TOP}/etcd"), ".."] {
         let reason = refusal(Tar::good().add(path, EntryType::Regular, b"evil"));
-        assert!(reason.contains("leads out of its folder"), "{path}: {reason}");
+        assert!(reason.contains("a path outside its directory"), "{path}: {reason}");
     }
 }
 
@@ -123,17 +123,17 @@ fn links_and_devices_are_never_programs() {
     ] {
         let mut tar = Tar(Vec::new());
         let reason = refusal(tar.link(&format!("{TOP}/etcd"), kind, target));
-        assert!(reason.contains("not a plain file") || reason.contains("damaged"), "{kind:?}: {reason}");
+        assert!(reason.contains("not a regular file") || reason.contains("corrupt"), "{kind:?}: {reason}");
     }
     for kind in [EntryType::Char, EntryType::Block, EntryType::Fifo] {
         let reason = refusal(Tar::good().link(&format!("{TOP}/dev"), kind, ""));
         assert!(reason.contains("device"), "{reason}");
     }
-    // A link first, and then a file "through" it: the link is never made.
+    // A link, followed by a file whose path goes through it. The link is never created.
     let mut tar = Tar(Vec::new());
     tar.link(&format!("{TOP}/sub"), EntryType::Symlink, "/tmp");
     tar.add(&format!("{TOP}/sub/etcd"), EntryType::Regular, b"evil");
-    assert!(refusal(&tar).contains("holds no etcd"));
+    assert!(refusal(&tar).contains("does not contain etcd"));
 }
 
 #[test]
@@ -143,7 +143,7 @@ fn another_version_or_platform_inside_is_refused() {
     assert!(reason.contains("etcd-v3.5.32-linux-amd64") && reason.contains(TOP), "{reason}");
     let mut tar = Tar(Vec::new());
     let reason = refusal(tar.add("etcd", EntryType::Regular, &program("amd64")));
-    assert!(reason.contains("everything should be below"), "{reason}");
+    assert!(reason.contains("everything should be under"), "{reason}");
     let mut tar = Tar(Vec::new());
     let reason = refusal(tar.add(&format!("{TOP}/etcd"), EntryType::Regular, &program("arm64")));
     assert_eq!(reason, "etcd is a program for arm64, not for amd64");
@@ -154,11 +154,14 @@ fn another_version_or_platform_inside_is_refused() {
 
 #[test]
 fn what_is_missing_or_there_twice_is_named() {
-    assert_eq!(refusal(&Tar(Vec::new())), "it holds no etcd");
+    assert_eq!(refusal(&Tar(Vec::new())), "it does not contain etcd");
     let mut tar = Tar(Vec::new());
-    assert_eq!(refusal(tar.add(&format!("{TOP}/etcd"), EntryType::Regular, &program("amd64"))), "it holds no etcdctl");
+    assert_eq!(
+        refusal(tar.add(&format!("{TOP}/etcd"), EntryType::Regular, &program("amd64"))),
+        "it does not contain etcdctl"
+    );
     let twice = refusal(Tar::good().add(&format!("{TOP}/etcd"), EntryType::Regular, &program("amd64")));
-    assert_eq!(twice, "it holds etcd twice");
+    assert_eq!(twice, "it contains etcd twice");
 }
 
 #[test]
@@ -177,7 +180,7 @@ fn size_bombs_are_stopped_early() {
     tar.0.resize(tar.0.len() + 3_000_000, 0);
     assert!(try_unpack(&tar.gzip(), limits).1.unwrap_err().contains("far larger"));
 
-    // A long name that never ends.
+    // An oversized long name.
     let mut tar = Tar(Vec::new());
     tar.add("././@LongLink", EntryType::GNULongName, &vec![b'a'; 3_000_000]);
     assert!(try_unpack(&tar.gzip(), limits).1.unwrap_err().contains("far larger"));
@@ -188,19 +191,19 @@ fn size_bombs_are_stopped_early() {
     }
     assert!(try_unpack(&tar.gzip(), limits).1.unwrap_err().contains("more than 20 entries"));
 
-    // More is announced than there is.
+    // The header declares more data than there is.
     let mut tar = Tar(Vec::new());
     tar.raw(&format!("{TOP}/etcd"), EntryType::Regular, "", &program("amd64"), u64::from(u32::MAX));
-    assert!(try_unpack(&tar.gzip(), Limits::default()).1.unwrap_err().contains("damaged"));
+    assert!(try_unpack(&tar.gzip(), Limits::default()).1.unwrap_err().contains("corrupt"));
 }
 
 #[test]
 fn an_archive_that_was_cut_or_changed_is_never_taken() {
     let good = Tar::good().gzip();
     for cut in (0..good.len()).step_by(97).chain([good.len() - 1, good.len() - 8]) {
-        assert!(try_unpack(&good[..cut], Limits::default()).1.is_err(), "cut at {cut}");
+        assert!(try_unpack(&good[..cut], Limits::default()).1.is_err(), "truncated at {cut}");
     }
-    // From the tenth byte on: gzip's header has fields that mean nothing (time, system).
+    // Skip the first ten bytes, because gzip's header has fields that do not matter (time, operating system).
     let digests = |found: BTreeMap<String, Binary>| found.into_values().map(|binary| binary.sha256).collect::<Vec<_>>();
     let whole = digests(try_unpack(&good, Limits::default()).1.unwrap());
     let mut refused = 0;
@@ -209,7 +212,8 @@ fn an_archive_that_was_cut_or_changed_is_never_taken() {
         flipped[at] ^= 0x10;
         match try_unpack(&flipped, Limits::default()).1 {
             Err(_) => refused += 1,
-            // Deflate can say the same in another way: a run copied from two bytes back, not from one.
+            // Deflate can encode the same data differently, such as a run that is copied from two bytes back instead of
+            // one.
             Ok(found) => assert_eq!(digests(found), whole, "flipped at {at}"),
         }
     }
@@ -235,7 +239,7 @@ fn a_folder_is_taken_as_it_is() {
             Err(Refusal::Local(error)) => panic!("{error}"),
         }
     };
-    assert_eq!(take(), Err("it holds no etcd".into()));
+    assert_eq!(take(), Err("it does not contain etcd".into()));
     std::fs::write(from.join("etcd"), program("amd64")).unwrap();
     std::fs::create_dir(from.join("etcdctl")).unwrap();
     assert_eq!(take(), Err("etcdctl is not a file".into()));
@@ -246,7 +250,7 @@ fn a_folder_is_taken_as_it_is() {
     assert_eq!(take(), Ok(2));
 }
 
-/// For tests of the room: a whole archive as upstream has it.
+/// Returns a complete archive like upstream's, for the module's other tests.
 pub fn good_archive() -> Vec<u8> {
     Tar::good().gzip()
 }

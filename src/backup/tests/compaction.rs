@@ -1,4 +1,4 @@
-//! Comparisons while the live cluster compacts, and with a follower.
+//! Tests comparisons while the live cluster compacts, and with a follower.
 
 use super::super::*;
 use super::{Api, Scene, write};
@@ -51,7 +51,9 @@ async fn differences_are_found_after_the_revision_was_compacted() {
         write(&copy, Api::V3, "key", number).await;
         write(&live, Api::V3, "key", number).await;
     }
-    let Comparison::Equal(digest) = compare_members(&live, &[&copy]).await.unwrap() else { panic!("they are equal") };
+    let Comparison::Equal(digest) = compare_members(&live, &[&copy]).await.unwrap() else {
+        panic!("the members must be equal")
+    };
     assert_eq!(digest.digest, live.digest_at(None).await.unwrap().digest);
 
     let same = copy.linearizable_read().await.unwrap();
@@ -63,7 +65,7 @@ async fn differences_are_found_after_the_revision_was_compacted() {
     live.delete(b"key-1").await.unwrap();
     compact_all(&live).await;
     let Comparison::Equal(coverage) = compare_copy(&copy, &live, same, &[b"key-2".to_vec()]).await.unwrap() else {
-        panic!("they differ")
+        panic!("the copy must match")
     };
     assert_eq!((coverage.digest, coverage.changed_since), (copy.digest_at(Some(same)).await.unwrap(), 2));
     let lacking = KeyMismatch { key: "\"only live\"".to_owned(), copy: None, live: Some(differing) };
@@ -82,7 +84,7 @@ async fn a_follower_with_other_data_is_recorded_and_does_not_cost_the_backup() {
     let taken = scene.take_with_follower("b1", Some(follower), |_| {}).await.unwrap();
     let checks: Vec<_> = taken.manifest.checks.iter().map(ToString::to_string).collect();
     assert!(checks[2].starts_with("comparison with follower m2: failed, so m1 was used"), "{checks:?}");
-    assert!(checks[3].ends_with("as on the live cluster"), "{checks:?}");
+    assert!(checks[3].ends_with("matches the live cluster"), "{checks:?}");
 }
 
 #[tokio::test]

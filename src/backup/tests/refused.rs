@@ -1,4 +1,4 @@
-//! Backups that are refused: nothing of them is left.
+//! Tests that refused backups leave nothing behind.
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -24,7 +24,7 @@ async fn what_cannot_be_is_refused_and_leaves_nothing() {
     write(&scene.client, Api::V3, "key", 1).await;
     let newer = V3Part { not_older_than: Some(Revision(1000)), compare: V3Compare::Digest };
     let error = scene.take("b1", |request| request.v3 = Some(newer)).await.unwrap_err();
-    assert!(error.to_string().contains("at revision 2, the backup must hold revision 1000"), "{error}");
+    assert!(error.to_string().contains("at revision 2, but the backup must include revision 1000"), "{error}");
 
     let error = scene.take("b1", |request| request.source.cluster_id = ClusterId(7)).await.unwrap_err();
     assert!(matches!(&error, BackupError::AnotherCluster { expected: ClusterId(7), .. }), "{error}");
@@ -55,7 +55,7 @@ async fn what_cannot_be_is_refused_and_leaves_nothing() {
     scene.nothing_is_left();
 }
 
-/// A release whose `etcdctl` restores something else than it is told to.
+/// Returns a release whose `etcdctl` restores a different snapshot than it is given.
 fn release_that_restores(scene: &Scene, other: &Path) -> PathBuf {
     let dir = scene.root.path().join("crooked");
     std::fs::create_dir(&dir).unwrap();
@@ -68,7 +68,8 @@ fn release_that_restores(scene: &Scene, other: &Path) -> PathBuf {
     dir
 }
 
-/// A cluster whose backup is restored on trial as that of another one, with as many revisions and keys, but one other value.
+/// Returns a cluster whose test restore uses another cluster's backup, with the same number of revisions and keys but
+/// one different value.
 async fn exchanged(live: &Path, tools: &Path) -> (Scene, Scene) {
     let other = Scene::new(live, tools, &[]).await;
     let mut scene = Scene::new(live, tools, &[]).await;
@@ -102,14 +103,14 @@ async fn a_copy_that_differs_is_refused_with_both_values() {
     assert!(matches!(&error, BackupError::Differs { what: "keys", .. }), "{text}");
     assert!(text.contains("restored 10 keys, digest") && text.contains("live 10 keys, digest"), "{text}");
     scene.nothing_is_left();
-    // One that is merely older.
+    // A copy that is merely older.
     write(&scene.client, Api::V3, "key", 11).await;
     let error = scene.take("b1", |_| {}).await.unwrap_err();
     assert!(matches!(&error, BackupError::Differs { what: "revision", .. }), "{error}");
     scene.nothing_is_left();
 }
 
-/// What happens to the bytes that a member sends, once so many have come.
+/// The fault to inject into a member's response after a number of bytes.
 #[derive(Clone, Copy)]
 enum Mischief {
     Flip,
@@ -180,7 +181,8 @@ async fn a_flipped_byte_and_a_cut_stream_are_refused() {
     let value = vec![b'x'; 200_000];
     scene.client.put(b"key", &value).await.unwrap();
     let port = scene.member.place.client_port;
-    // In the middle of the value, which is most of the file; long after everything that comes before the snapshot.
+    // This offset is in the middle of the value, which is most of the file, and well after the requests that precede
+    // the snapshot.
     scene.client = mangling(port, 100_000, Mischief::Flip);
     let error = scene.take("b1", |_| {}).await.unwrap_err();
     assert!(matches!(&error, BackupError::Etcd(EtcdError::Snapshot { .. })), "{error}");

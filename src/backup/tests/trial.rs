@@ -1,4 +1,4 @@
-//! The trial itself: it ends with whoever started it, shows its log, and dials nobody.
+//! Tests that a test restore stops with its parent, shows its log, and dials no peers.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use super::{Api, listens_on, version_of, write};
 use crate::etcd::Consistency;
 use crate::etcd::testing::{RealMember, eventually, release, serve};
 
-/// Process ids of everything that has this text in its arguments, ourselves excepted.
+/// Returns the PIDs of all other processes that have this text in their arguments.
 fn processes_with(text: &str) -> Vec<u32> {
     let entries = std::fs::read_dir("/proc").into_iter().flatten().flatten();
     entries
@@ -37,8 +37,8 @@ async fn a_trial_ends_with_whoever_started_it() {
     let found = Release::find(&tools).await.unwrap();
     let marker = data_dir.to_str().unwrap().to_owned();
     let trial = Trial::start(&found, &data_dir, Bytes(0), Start::Plain).await.unwrap();
-    assert_eq!(processes_with(&marker).len(), 3, "keeper, its watch, and etcd");
-    // Not stopped: as when the controller is killed, all that happens is that its ends of the pipes close.
+    assert_eq!(processes_with(&marker).len(), 3, "the wrapper, its watcher, and etcd");
+    // Drop it without stopping. As when the controller is killed, only its ends of the pipes close.
     drop(trial);
     eventually("gone", Duration::from_secs(10), || async {
         let left = processes_with(&marker);
@@ -65,10 +65,10 @@ async fn a_trial_that_does_not_start_shows_its_log() {
     let Err(error) = Trial::start(&found, &data_dir, Bytes(0), Start::Plain).await else { panic!("it started") };
     let text = error.to_string();
     assert!(matches!(&error, BackupError::TrialStart { .. }), "{text}");
-    assert!(text.contains("it ended (exit status: ") && text.lines().count() > 2, "{text}");
+    assert!(text.contains("it exited (exit status: ") && text.lines().count() > 2, "{text}");
 }
 
-/// How often somebody dials a peer that a member remembers.
+/// A fake peer that a member remembers. It counts how often it is dialed.
 struct OldPeer {
     url: String,
     dialed: Arc<AtomicU64>,
@@ -91,7 +91,7 @@ impl OldPeer {
     }
 }
 
-/// A v2 backup of a member of a cluster that has `peer` as its second member.
+/// Creates a v2 backup of a cluster that has `peer` as its second member.
 async fn backup_that_remembers(tools: &Path, peer: &OldPeer, into: &Path) {
     let mut member = RealMember::start(tools, &[]).await;
     write(&member.client(), Api::V2, "key", 1).await;
@@ -111,7 +111,7 @@ async fn backup_that_remembers(tools: &Path, peer: &OldPeer, into: &Path) {
     etcdctl(&["backup", "--data-dir", data_dir, "--backup-dir", into.to_str().unwrap()]);
 }
 
-/// Most copies that are started to see one dial its old peers.
+/// The maximum number of copies that are started to see one dial its old peers.
 const CONTROLS: usize = 8;
 
 async fn dials_nobody(tools: &str) {
@@ -132,9 +132,9 @@ async fn dials_nobody(tools: &str) {
     let trial = Trial::start(&found, &places[0], Bytes(0), Start::ForceNewCluster { network: &network }).await.unwrap();
     assert_eq!(trial.client.v2_tree(Consistency::Linearizable).await.unwrap().digest().keys, 1);
     trial.stop().await;
-    assert_eq!(peer.dialed(), before, "a copy in a network of its own reached its old peer");
-    // The control: the same copy in the network of this machine does dial it. It has but a moment for that, so it may take
-    // more than one.
+    assert_eq!(peer.dialed(), before, "an isolated copy reached its old peer");
+    // As a control, the same copy in this machine's network does dial the peer. It has only a moment to do so, so this
+    // may take several attempts.
     let network = Network::Shared { why: "the control".to_owned() };
     for _ in 0..CONTROLS {
         let copy = root.path().join("control");
@@ -146,7 +146,7 @@ async fn dials_nobody(tools: &str) {
             return;
         }
     }
-    panic!("the control dialed nobody: this test proves nothing");
+    panic!("the control never dialed the peer, so this test proves nothing");
 }
 
 #[tokio::test]

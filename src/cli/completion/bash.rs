@@ -1,4 +1,4 @@
-//! For bash, from 3.2 on.
+//! Completion for bash 3.2 and later.
 
 use super::{Place, Value, names_of};
 
@@ -12,7 +12,7 @@ pub fn script(places: &[Place]) -> String {
         .replace("@PLACES@\n", &places.iter().map(|place| arm(place, places)).collect::<String>())
 }
 
-/// The patterns of words that lead to a place further in: a blank before what is at the top.
+/// Returns the `case` patterns that descend into a subcommand. Top-level commands start with a space.
 fn deeper(places: &[Place]) -> String {
     let paths = places.iter().filter(|place| !place.path.is_empty()).map(|place| &place.path);
     let pattern = |path: &String| if path.contains(' ') { format!("'{path}'") } else { format!("' {path}'") };

@@ -1,10 +1,9 @@
-//! `quorate __candidates WORD...`: what the scripts of `completion` ask for while somebody types an id or a name.
+//! `quorate __candidates WORD...`: lists IDs and names for the completion scripts. It is hidden from the help.
 //!
-//! In come the words of the command line before the cursor, as they were typed; out go the ids or names that may stand
-//! next, one a line. Where `-cluster` is the last of them, those are the clusters of the spec. The words are read as the
-//! command line itself would be: what is no beginning of a command line has nothing to be offered. Nothing is written, no
-//! host is asked, and whatever is wrong, nothing is said: it would stand in the middle of somebody's line. It is for
-//! scripts: no help names it.
+//! The input is the words before the cursor, as typed. The output is the IDs or names that may follow, one per line.
+//! After `-cluster`, these are the spec's clusters. The words are parsed like a real command line, and an invalid
+//! prefix has no candidates. The command writes no files and contacts no host. It prints no errors either, because they
+//! would appear in the middle of the user's line.
 
 use std::ffi::{OsStr, OsString};
 use std::os::unix::ffi::{OsStrExt as _, OsStringExt as _};
@@ -18,22 +17,22 @@ use crate::cli::{explain, specs};
 use crate::session::Shelves;
 use crate::spec::cluster_names;
 
-/// The word that stands where a command would.
+/// The name of the hidden command.
 pub const WORD: &str = "__candidates";
-/// Most names that are offered: of ids the newest.
+/// The maximum number of candidates. For IDs, the newest are kept.
 const MOST: usize = 1000;
-/// Longest name that is offered, in bytes.
+/// The maximum length of a candidate, in bytes.
 const LONGEST: usize = 100;
-/// More words than this are no line that somebody types.
+/// The maximum number of input words, far more than a user would type.
 const MOST_WORDS: usize = 1000;
 
-/// The words of the line, where this is what quorate was called for.
+/// Returns the words to complete, if quorate was called for completion.
 pub fn asked(argv: &[OsString]) -> Option<&[OsString]> {
     let [_, word, line @ ..] = argv else { return None };
     (word == WORD).then_some(line)
 }
 
-/// One name a line, each fit to stand on a command line.
+/// Returns the candidates, one per line. Each is safe to put on a command line.
 pub fn text(line: &[OsString]) -> String {
     let Ok(here) = std::env::current_dir() else { return String::new() };
     offered(line, &here).into_iter().map(|name| name + "\n").collect()
@@ -46,7 +45,7 @@ fn offered(line: &[OsString], here: &Path) -> Vec<String> {
     let mut names = match without_cluster(&mut argv) {
         true => clusters(argv, here),
         false => {
-            // Stands for what is to be completed: without it, the line would lack what the command needs.
+            // A placeholder for the word being completed, so that a required argument is not missing.
             argv.push("x".into());
             args::parse(&with_double_dashes(argv)).ok().and_then(|parsed| names_for(&parsed, here)).unwrap_or_default()
         }
@@ -56,8 +55,8 @@ fn offered(line: &[OsString], here: &Path) -> Vec<String> {
     names
 }
 
-/// Whether the value of `-cluster` is to be completed: then nothing of it is left in the line. It may stand there twice, as
-/// a word of its own and as what the word under the cursor begins with.
+/// Removes a trailing `-cluster`, and returns whether its value is being completed. It can appear twice: as its own
+/// word, and as the prefix of the word under the cursor.
 fn without_cluster(argv: &mut Vec<OsString>) -> bool {
     let length = argv.len();
     while argv
@@ -69,7 +68,7 @@ fn without_cluster(argv: &mut Vec<OsString>) -> bool {
     argv.len() < length
 }
 
-/// Those that the spec declares, where the rest of the line says that it is. It may lack what the command needs.
+/// Returns the clusters in the spec that the line points to. The line may lack a required argument.
 fn clusters(argv: Vec<OsString>, here: &Path) -> Vec<String> {
     let with_more = argv.iter().cloned().chain([OsString::from("x")]).collect();
     let parsed = args::parse(&with_double_dashes(argv)).or_else(|_| args::parse(&with_double_dashes(with_more)));
@@ -80,7 +79,7 @@ fn dir_of(parsed: &Parsed, here: &Path) -> PathBuf {
     parsed.global.chdir.as_ref().map_or_else(|| here.to_owned(), |chdir| here.join(chdir))
 }
 
-/// Of the commands that take an id or a name, what they take.
+/// Returns the IDs or names that the command accepts, if it takes any.
 fn names_for(parsed: &Parsed, here: &Path) -> Option<Vec<String>> {
     let dir = dir_of(parsed, here);
     let shelves = |declared: &Declared| shelves(declared, parsed, &dir);
@@ -126,14 +125,14 @@ fn shelves(declared: &Declared, parsed: &Parsed, dir: &Path) -> Option<Shelves> 
     Some(Shelves::of_spec(dir, &inputs, declared.cluster.as_deref()))
 }
 
-/// Whether every shell takes it for one word that means itself: bash expands what it is given to choose from. One that
-/// begins with a dash would be an option.
+/// Returns whether every shell reads the name as one literal word, because bash expands its candidates. A leading dash
+/// would make it an option.
 fn is_harmless(name: &str) -> bool {
     let is_plain = |letter: char| letter.is_ascii_alphanumeric() || matches!(letter, '-' | '.' | '_');
     name.len() <= LONGEST && name.starts_with(|first: char| first.is_ascii_alphanumeric()) && name.chars().all(is_plain)
 }
 
-/// The words as quorate would get them: put together again where bash breaks them at `=`, and without quotes.
+/// Returns the words as quorate would receive them: unquoted, and rejoined where bash splits them at `=`.
 fn whole_words(line: &[OsString], home: Option<&OsStr>) -> Vec<OsString> {
     let mut words: Vec<Vec<u8>> = Vec::new();
     let mut goes_on = false;
@@ -147,8 +146,7 @@ fn whole_words(line: &[OsString], home: Option<&OsStr>) -> Vec<OsString> {
     words.iter().map(|word| OsString::from_vec(unquoted(word, home.map(OsStr::as_bytes)))).collect()
 }
 
-/// A word as a shell reads it, as far as that changes nothing but its quotes and a `~/` at its begin: no variable is
-/// put in, and nothing is run.
+/// Removes quotes and expands a leading `~/`, as a shell would. Does not expand variables or run commands.
 fn unquoted(word: &[u8], home: Option<&[u8]>) -> Vec<u8> {
     let mut plain = Vec::with_capacity(word.len());
     let rest = match (word, home) {
@@ -177,7 +175,7 @@ mod tests {
 
     use super::*;
 
-    /// A folder with a spec, runs and backups, oldest first: r1 to r3, b1 to b3.
+    /// A directory with a spec, runs r1 to r3 and backups b1 to b3, oldest first.
     struct Place(tempfile::TempDir);
 
     impl Place {
@@ -270,7 +268,7 @@ mod tests {
     fn the_spec_says_where_they_are_kept() {
         let text = "variable \"kept\" {}\nquorate {\n  state \"local\" {\n    path = var.kept\n  }\n}";
         let place = Place::new(&spec(text)).with("elsewhere");
-        assert_eq!(place.offers("runs show"), "", "nobody says where");
+        assert_eq!(place.offers("runs show"), "", "the state path is unset");
         assert_eq!(place.offers("runs show -var kept=./elsewhere"), "r3 r2 r1");
         assert_eq!(place.offers("restore -var = kept = ./elsewhere"), "b3 b2 b1");
         fs::write(place.path().join("kept.hclvars"), "kept = \"./elsewhere\"").unwrap();
@@ -293,12 +291,12 @@ mod tests {
             "cluster \"own\" {\n  version = var.none\n}\ncluster {}\ncluster \"a b\" {}",
         )
         .unwrap();
-        assert_eq!(place.offers("-chdir=there plan -cluster"), "own", "of a spec that somebody writes on");
+        assert_eq!(place.offers("-chdir=there plan -cluster"), "own", "an incomplete spec still offers its clusters");
         assert_eq!(place.offers("-chdir=nowhere plan -cluster"), "");
         assert_eq!(place.offers("nonsense -cluster"), "");
     }
 
-    /// Somebody who mends the spec can look at the runs all the same.
+    /// Runs can still be completed while the user is fixing the spec.
     #[test]
     fn a_spec_that_does_not_hold_has_its_state_in_the_usual_place() {
         let place = Place::new("cluster {").with(".quorate");
@@ -353,7 +351,7 @@ mod tests {
         let names = explain::names(None).ok().unwrap();
         let offered = offered(&["explain".into()], Path::new("/"));
         assert!(names.len() > 300 && offered.contains(&"one-leader".to_owned()));
-        assert_eq!(offered, names, "a name that no shell could be given, or too many");
+        assert_eq!(offered, names, "a name is not shell-safe, or there are too many");
     }
 
     #[test]

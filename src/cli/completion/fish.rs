@@ -1,4 +1,4 @@
-//! For fish, from 3.1 on.
+//! Completion for fish 3.1 and later.
 
 use std::fmt::Write as _;
 

@@ -1,9 +1,9 @@
-//! `quorate completion`: what a shell needs to complete command lines.
+//! `quorate completion`: generates shell completion scripts.
 //!
-//! The scripts are written here, from the definition of the command line, and not by a library: options are offered as
-//! the documents write them, with one dash, and completed after a blank as well as after `=`. Each shell's own words
-//! stand in `script.bash`, `script.zsh` and `script.fish`; the tables in them are made from clap's definition. Ids and
-//! names are not in them: quorate is asked for those as somebody types (`candidates.rs`).
+//! The scripts are generated here rather than by a library, so that options are offered with one dash, as documented,
+//! and values complete after either a space or `=`. The templates are `script.bash`, `script.zsh` and `script.fish`,
+//! and their tables come from the clap definition. For IDs and names, the scripts call quorate while the user types
+//! (`candidates.rs`).
 
 use std::ffi::OsString;
 
@@ -26,7 +26,7 @@ pub fn run(args: &CompletionArgs, screen: &Screen) -> Exit {
     Exit::Success
 }
 
-/// What may stand next on a line. A shell that asks is never told of an error.
+/// Prints the candidates for the next word. Never reports an error to the shell.
 pub fn answer(line: &[OsString]) -> Exit {
     Output::stdout().write(&candidates::text(line));
     Exit::Success
@@ -41,18 +41,18 @@ fn script(shell: Shell) -> String {
     }
 }
 
-/// A place on the command line: after `quorate`, after `quorate plan`, after `quorate backup list`.
+/// A position on the command line, such as after `quorate`, `quorate plan` or `quorate backup list`.
 struct Place {
-    /// `backup list`; empty after `quorate`.
+    /// The command path, such as `backup list`. Empty at the top level.
     path: String,
-    /// Each with what it does.
+    /// The name and description of each subcommand.
     commands: Vec<(String, String)>,
     options: Vec<Choice>,
-    /// What stands here without a dash, where that is no command.
+    /// The positional argument, if the command takes one.
     argument: Option<Value>,
 }
 
-/// An option: its name without dashes, and the value it takes.
+/// An option: its name without dashes, and the value that it takes.
 struct Choice {
     name: String,
     about: String,
@@ -64,13 +64,13 @@ enum Value {
     File,
     Folder,
     OneOf(Vec<String>),
-    /// The name of a command, and of a command of it.
+    /// A command name, optionally followed by a subcommand.
     Commands,
-    /// An id or a name: quorate is asked which there are.
+    /// An ID or a name, listed by calling quorate.
     Asked,
-    /// The same, or a folder.
+    /// An ID, a name or a directory.
     AskedOrFolder,
-    /// Nothing that could be offered.
+    /// Free text, with nothing to offer.
     Free,
 }
 
@@ -83,7 +83,7 @@ fn places() -> Vec<Place> {
 }
 
 fn add(command: &Command, path: &str, places: &mut Vec<Place>) {
-    // What stands below `help` is the tree of all commands again.
+    // The subcommands of `help` only repeat the command tree.
     let is_help = command.get_name() == "help";
     let inner: Vec<&Command> = if is_help { Vec::new() } else { command.get_subcommands().collect() };
     places.push(Place {
@@ -95,7 +95,7 @@ fn add(command: &Command, path: &str, places: &mut Vec<Place>) {
             (true, _) => {
                 Some(Value::OneOf(command.get_subcommands().map(|inner| inner.get_name().to_owned()).collect()))
             }
-            // Not all that the help calls so is one that is there already.
+            // Other arguments called NAME are free text, so the value name alone is not enough.
             (false, "explain") => Some(Value::Asked),
             (false, _) => command.get_positionals().next().map(value),
         },
@@ -121,7 +121,8 @@ fn choice(arg: &Arg) -> Option<Choice> {
 /// The option whose value is one of the spec's clusters.
 const CLUSTER: &str = "cluster";
 
-/// By the name that the help gives it, but for a cluster: other names are free.
+/// Classifies an argument by its value name in the help. `-cluster` is a special case, because other NAME values are
+/// free text.
 fn value(arg: &Arg) -> Value {
     let choices = arg.get_possible_values();
     if !choices.is_empty() {
@@ -132,7 +133,7 @@ fn value(arg: &Arg) -> Value {
     }
     match arg.get_value_names().and_then(|names| names.first()).map(clap::builder::Str::as_str) {
         Some("FILE" | "PLANFILE") => Value::File,
-        Some("FOLDER") => Value::Folder,
+        Some("DIR") => Value::Folder,
         Some("ID") => Value::Asked,
         Some("BACKUP") => Value::AskedOrFolder,
         Some("COMMAND") => Value::Commands,
@@ -145,8 +146,9 @@ fn first_line(text: Option<&clap::builder::StyledStr>) -> String {
     text.lines().next().unwrap_or_default().trim_end_matches('.').to_owned()
 }
 
-/// Where a shell's script knows an option by its name alone: a name takes a value everywhere or nowhere. `-out` is a
-/// file of most commands, and a folder of `man`; who is offered files is offered folders as well.
+/// Lists the options that take a value, for scripts that identify an option by name alone. A name must therefore take a
+/// value in every command or in none. `-out` is a file in most commands and a directory in `man`, but file completion
+/// includes directories.
 fn options_with_values(places: &[Place]) -> Vec<(&str, &Value)> {
     let mut all: Vec<(&str, &Value)> = Vec::new();
     for option in places.iter().flat_map(|place| &place.options) {
@@ -159,7 +161,7 @@ fn options_with_values(places: &[Place]) -> Vec<(&str, &Value)> {
     all
 }
 
-/// The names of options whose values are such.
+/// Returns the names of the options whose value matches `wanted`.
 fn names_of(places: &[Place], wanted: impl Fn(&Value) -> bool) -> Vec<&str> {
     options_with_values(places).into_iter().filter(|(_, value)| wanted(value)).map(|(name, _)| name).collect()
 }
@@ -189,7 +191,7 @@ mod tests {
                 assert!(script.contains(word), "{shell:?} lacks {word}");
             }
             assert!(!script.contains("--detailed-exitcode"), "{script}");
-            assert!(script.contains(candidates::WORD), "{shell:?} asks for no ids");
+            assert!(script.contains(candidates::WORD), "{shell:?} does not complete IDs");
             assert!(!marker.is_match(&script), "a table is missing: {script}");
         }
     }

@@ -1,6 +1,6 @@
-# Completions of quorate for bash: source <(quorate completion bash)
-# or put this file into /etc/bash_completion.d or
-# ~/.local/share/bash-completion/completions/quorate
+# Bash completion for quorate. Load it with: source <(quorate completion bash)
+#
+# Or save it in /etc/bash_completion.d, or as ~/.local/share/bash-completion/completions/quorate
 
 _quorate() {
     local at='' awaiting='' word i cur=${COMP_WORDS[COMP_CWORD]} IFS=$' \t\n'
@@ -9,7 +9,7 @@ _quorate() {
     for ((i = 1; i < COMP_CWORD; i++)); do
         word=${COMP_WORDS[i]}
         case $word in
-            # Where bash takes "=" for a word: the option before it waits.
+            # Bash may split "=" into its own word. The option before it still needs a value.
             =) continue ;;
             -*=*) awaiting='' ;;
             -*)
@@ -31,7 +31,7 @@ _quorate() {
                 ;;
         esac
     done
-    # -out=FILE where "=" is no word of its own.
+    # Handle -out=FILE when bash does not split at "=".
     if [[ -z $awaiting && $cur == -*=* ]]; then
         word=${cur%%=*}
         word=${word#-}
@@ -52,7 +52,7 @@ _quorate() {
 @PLACES@
     esac
     if [[ $cur == -* ]]; then
-        # Two dashes are as good as one.
+        # Options also accept two dashes.
         [[ $cur != --* ]] || options="-${options// -/ --}"
         COMPREPLY=($(compgen -W "$options" -- "$cur"))
         return
@@ -70,8 +70,8 @@ _quorate() {
     esac
 }
 
-# Ids and names: quorate says which may stand here, the newest first. They hold nothing that a shell would expand. What
-# comes after the program is an option that the word under the cursor begins with.
+# Asks quorate for the IDs and names that fit here, newest first. They contain nothing that a shell would expand. The
+# optional second argument is the option that the current word starts with.
 _quorate_asked() {
     COMPREPLY+=($(compgen -W "$("$1" __candidates "${COMP_WORDS[@]:1:COMP_CWORD-1}" "${@:2}" 2>/dev/null)" -- "$cur"))
     compopt -o nosort 2>/dev/null

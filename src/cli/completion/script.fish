@@ -1,7 +1,8 @@
-# Completions of quorate for fish: quorate completion fish | source
-# or put this file into ~/.config/fish/completions/quorate.fish
+# Fish completion for quorate. Load it with: quorate completion fish | source
+#
+# Or save it as ~/.config/fish/completions/quorate.fish
 
-# The commands on the line before the cursor, such as "backup list".
+# Prints the command path before the cursor, such as "backup list".
 function __quorate_at
     set -l at
     set -l awaiting 0
@@ -25,7 +26,7 @@ function __quorate_is_at
     test "$at" = "$argv"
 end
 
-# Ids and names: quorate says which may stand here, the newest first; after an option, where one is named.
+# Asks quorate for the IDs and names that fit here, newest first. The optional argument is the option being completed.
 function __quorate_asked
     set -l words (commandline -opc)
     quorate __candidates $words[2..] $argv 2>/dev/null

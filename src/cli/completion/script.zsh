@@ -1,10 +1,11 @@
 #compdef quorate
-# Completions of quorate for zsh: put this file as _quorate into a folder of $fpath,
-# or after compinit: source <(quorate completion zsh)
+# Zsh completion for quorate. Save it as _quorate in a directory in $fpath.
+#
+# Or load it after compinit with: source <(quorate completion zsh)
 
-# Each place on the line is a function: which commands lead on from it, which options it has.
+# Each command has a function that lists its subcommands and options.
 @PLACES@
-# Ids and names: quorate says which may stand here, the newest first; after an option, where one is named.
+# Asks quorate for the IDs and names that fit here, newest first. The optional argument is the option being completed.
 _quorate_asked() {
   local -a asked=(${(f)"$(quorate __candidates "${(@)typed}" "$@" 2>/dev/null)"})
   compadd -V asked -a asked
@@ -16,7 +17,7 @@ _quorate_asked_or_folders() {
 }
 
 _quorate() {
-  # The line before the cursor: further in, only the rest of it can be seen.
+  # Save the words before the cursor, because the nested functions see only part of the line.
   local -a typed=("${(@)words[2,CURRENT-1]}")
   _quorate_at "$@"
 }

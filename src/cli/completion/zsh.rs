@@ -1,4 +1,4 @@
-//! For zsh, by its `_arguments`, which knows long options with one dash.
+//! Completion for zsh, using `_arguments`, which supports long options with one dash.
 
 use std::fmt::Write as _;
 
@@ -9,7 +9,7 @@ pub fn script(places: &[Place]) -> String {
     include_str!("script.zsh").replace("@PLACES@\n", &functions)
 }
 
-/// `_quorate_at_backup_list`.
+/// Returns a function name such as `_quorate_at_backup_list`.
 fn name(path: &str) -> String {
     format!("_quorate_at{}{}", if path.is_empty() { "" } else { "_" }, path.replace(' ', "_"))
 }
@@ -45,21 +45,21 @@ fn function(place: &Place, places: &[Place]) -> String {
     text
 }
 
-/// For `_describe`: `name:what it does`, with the colons of a text hidden.
+/// Formats `name:description` entries for `_describe`.
 fn described(commands: &[(String, String)]) -> String {
     let lines = commands.iter().map(|(name, about)| format!("    {}\n", quoted(&format!("{name}:{about}"))));
     lines.collect()
 }
 
 fn spec(option: &Choice) -> String {
-    // Brackets and colons mean something in a specification.
+    // Brackets and colons are special in an `_arguments` specification.
     let about = option.about.replace('\\', "\\\\").replace('[', "\\[").replace(']', "\\]").replace(':', "\\:");
     match &option.value {
-        // May be given again, and then both stand.
+        // These options can be repeated.
         Some(value) if matches!(option.name.as_str(), "var" | "var-file") => {
             quoted(&format!("*-{}=[{about}]:{}", option.name, action(value)))
         }
-        // It may be a part of the word under the cursor, which is not passed on.
+        // Pass the option explicitly: it may be part of the current word, which is not passed on.
         Some(Value::Asked) => quoted(&format!("-{0}=[{about}]:name: _quorate_asked -{0}", option.name)),
         Some(value) => quoted(&format!("-{}=[{about}]:{}", option.name, action(value))),
         None => quoted(&format!("-{}[{about}]", option.name)),
@@ -69,7 +69,7 @@ fn spec(option: &Choice) -> String {
 fn action(value: &Value) -> String {
     match value {
         Value::File => "file:_files".to_owned(),
-        Value::Folder => "folder:_files -/".to_owned(),
+        Value::Folder => "directory:_files -/".to_owned(),
         Value::OneOf(choices) => format!("which:({})", choices.join(" ")),
         Value::Commands => "command:{_describe -t commands command commands}".to_owned(),
         Value::Asked => "name: _quorate_asked".to_owned(),

@@ -13,6 +13,9 @@ fn in_folder(member: &Surveyed<'_>) -> Judged {
     let facts = facts(member)?;
     let Standing::Serving { running, .. } = member.standing else { return Err(silent(member)) };
     one(running.is_none().then(|| {
-        Words::new(format!("the member is run from {}", facts.binary.path), "it answers, and no such process runs")
+        Words::new(
+            format!("the member is run from {}", facts.binary.path),
+            "it responds, but no such process is running",
+        )
     }))
 }

@@ -19,14 +19,14 @@ pub(super) fn checks(systemd: &Systemd, input: &Input<'_>, member: &Surveyed<'_>
 }
 
 fn unit<'a>(member: &Surveyed<'a>) -> Result<&'a UnitFacts, String> {
-    host(member)?.unit.as_ref().ok_or_else(|| "systemd does not answer on its host".to_owned())
+    host(member)?.unit.as_ref().ok_or_else(|| "systemd on its host does not respond".to_owned())
 }
 
 fn unit_loaded(member: &Surveyed<'_>) -> Judged {
     let host = host(member)?;
     if !host.systemd {
-        let found = format!("systemd is not what runs {}", host.hostname);
-        return one(Some(Words::new("the member's unit can be started", found)));
+        let found = format!("{} does not run systemd", host.hostname);
+        return one(Some(Words::new("the member's unit must be able to start", found)));
     }
     let unit = unit(member)?;
     one((unit.load_state != "loaded")
@@ -37,8 +37,8 @@ fn unit_reloaded(member: &Surveyed<'_>) -> Judged {
     let unit = unit(member)?;
     one(unit.need_daemon_reload.then(|| {
         Words::new(
-            format!("systemd has read {} as it is on disk", unit.name),
-            "it was changed on disk and not read again",
+            format!("systemd has loaded the current {}", unit.name),
+            "it changed on disk and has not been reloaded",
         )
     }))
 }
@@ -46,12 +46,12 @@ fn unit_reloaded(member: &Surveyed<'_>) -> Judged {
 fn unit_enabled(member: &Surveyed<'_>) -> Judged {
     let unit = unit(member)?;
     one((unit.file_state == "disabled").then(|| {
-        Words::new(format!("{} is enabled", unit.name), "it is disabled: after a reboot the member stays down")
+        Words::new(format!("{} is enabled", unit.name), "it is disabled, so the member will not start after a reboot")
     }))
 }
 
 fn in_unit(systemd: &Systemd, member: &Surveyed<'_>) -> Judged {
-    // Declared by an alias, it runs under the unit's own name.
+    // A unit that is declared by an alias runs under its real name.
     let own = unit(member)?.name.as_str();
     let Standing::Serving { running, .. } = member.standing else { return Err(silent(member)) };
     let runs_it = running.and_then(|process| process.unit.as_deref());
@@ -60,21 +60,20 @@ fn in_unit(systemd: &Systemd, member: &Surveyed<'_>) -> Judged {
     }
     let found = match running {
         Some(process) => format!("pid {} belongs to {}", process.pid, process.owner()),
-        None => "it answers, and no process of the unit runs".to_owned(),
+        None => "it responds, but the unit has no running process".to_owned(),
     };
     one(Some(Words::new(format!("the member is run by {}", systemd.unit), found)))
 }
 
 fn unit_unchanged(input: &Input<'_>, member: &Surveyed<'_>) -> Judged {
     let before = as_left::known(input, member)?;
-    let unit = member.host().and_then(|host| host.unit.as_ref()).ok_or("systemd does not answer on its host")?;
+    let unit = member.host().and_then(|host| host.unit.as_ref()).ok_or("systemd on its host does not respond")?;
     let (Some(then), Some(now)) = (before.unit_sha256, unit.sha256) else {
         return Err("its unit file cannot be read".to_owned());
     };
     one((then != now).then(|| {
-        let declared =
-            format!("{} as it was on {} (sha256 {})", unit.name, whole_second(&before.seen_at), then.short());
-        let found = format!("it, or a drop-in of it, was changed since (sha256 {})", now.short());
+        let declared = format!("{} as of {} (sha256 {})", unit.name, whole_second(&before.seen_at), then.short());
+        let found = format!("the unit or one of its drop-ins has changed (sha256 {})", now.short());
         Words::new(declared, found).todo(format!("see `systemctl cat {}` on its host; {}", unit.name, as_left::HOW))
     }))
 }

@@ -1,4 +1,4 @@
-//! Members that serve another cluster than the others: what is judged of the cluster is judged without them.
+//! Tests with members that serve another cluster. The cluster checks leave them out.
 
 use crate::drift::Check;
 use crate::drift::Outcome;
@@ -31,17 +31,20 @@ fn one_among_members_that_are_well() {
     );
     assert_eq!((status.cluster_id, status.leader.as_ref()), (Some(DECLARED), Some(&name("m2"))));
     assert_eq!(status.cluster_version, Some(version("3.5.0")));
-    assert_eq!(status.revision, Some(Revision(18_231)), "not that of the stranger");
+    assert_eq!(status.revision, Some(Revision(18_231)), "the other cluster's revision is ignored");
     let [m1, m2, m3] = status.members.as_slice() else { panic!("{:?}", status.members) };
     assert_eq!([m1.role, m2.role, m3.role], [Role::Stranger, Role::Leader, Role::Follower]);
-    // Its log is another one.
+    // Its raft log is not comparable.
     assert_eq!([m1.behind_leader, m2.behind_leader, m3.behind_leader], [None, Some(0), Some(0)]);
     assert_eq!(m1.alarms, ["NOSPACE"]);
-    assert_eq!(why(&status, 0), "its data is of another cluster: it serves bad, and the declared one is c0ffee00");
+    assert_eq!(
+        why(&status, 0),
+        "its data belongs to another cluster: it serves bad, but the declared cluster is c0ffee00"
+    );
     assert_eq!((&m2.unwell, &m3.unwell), (&None, &None));
     let text = status_text(&status, Style::plain(100));
     assert!(text.lines().any(|row| row.starts_with("| m1 ") && row.contains("in another cluster, NOSPACE")), "{text}");
-    // That is all there is to say: its leader, its list, its alarm and its version are not the cluster's.
+    // That is the only finding, because its leader, member list, alarm and version do not belong to this cluster.
     assert_eq!(checks(&status), [Check::OneCluster]);
     let older = with_alarm.etcd("m1", |etcd| etcd.cluster_version = Some(version("3.4.0")));
     let found = told(older).finds(&[Check::OneCluster]);
@@ -50,7 +53,7 @@ fn one_among_members_that_are_well() {
 
 #[test]
 fn one_beside_the_last_member_of_a_cluster_that_has_lost_quorum() {
-    // The other way round the stranger comes last in the spec.
+    // In the second case, the member of the other cluster comes last in the spec.
     for (stranger, last, down) in [(0, 1, "m3"), (2, 1, "m1")] {
         let there = healthy("3.5.33").stranger(&format!("m{}", stranger + 1)).down(down);
         let status = status_of(&there);
@@ -59,11 +62,11 @@ fn one_beside_the_last_member_of_a_cluster_that_has_lost_quorum() {
             Some(Quorum { voters: 3, needed: 2, serving: 1, may_fail: None, out_of_sight: 0, held: Some(false) })
         );
         assert_eq!((status.cluster_id, status.leader.as_ref()), (Some(DECLARED), None));
-        assert!(why(&status, stranger).starts_with("its data is of another cluster"), "{status:?}");
-        assert_eq!(status.members[last].unwell, None, "it may hold the good data");
+        assert!(why(&status, stranger).starts_with("its data belongs to another cluster"), "{status:?}");
+        assert_eq!(status.members[last].unwell, None, "it may have the good data");
         let found = told(there).finds(&[Check::OneCluster, Check::OneLeader, Check::MemberRunning]);
         let of = |check| found.iter().find(|finding| finding.check == check).unwrap().found.as_str();
-        assert_eq!(of(Check::OneLeader), "1 of 3 voters answer, which is no quorum; m2 sees m2");
+        assert_eq!(of(Check::OneLeader), "1 of 3 voters respond, which is not a quorum; m2 sees m2");
     }
 }
 
@@ -85,8 +88,8 @@ fn where_it_cannot_be_told_which_cluster_is_the_declared_one_nobody_is_blamed() 
     let there = healthy("3.5.33").stranger("m1").stranger("m2").down("m3");
     let status = status_of(&there);
     assert_eq!((status.quorum, status.cluster_id, &status.leader, status.revision), (None, None, &None, None));
-    assert_eq!(why(&status, 0), "it serves bad, others serve bae: which is the declared cluster cannot be told");
-    assert_eq!(why(&status, 1), "it serves bae, others serve bad: which is the declared cluster cannot be told");
+    assert_eq!(why(&status, 0), "it serves bad and others serve bae, so it is unclear which is the declared cluster");
+    assert_eq!(why(&status, 1), "it serves bae and others serve bad, so it is unclear which is the declared cluster");
     assert!(status.members.iter().all(|member| member.role != Role::Stranger && member.behind_leader.is_none()));
     let text = status_text(&status, Style::plain(100));
     assert!(text.contains("may have lost quorum"), "{text}");
@@ -98,11 +101,11 @@ fn where_it_cannot_be_told_which_cluster_is_the_declared_one_nobody_is_blamed() 
     for check in [Check::OneLeader, Check::MemberListAgreed, Check::MemberListed, Check::OneVersion] {
         let made = drift.checks.iter().find(|made| made.check == check).unwrap();
         assert!(
-            matches!(&made.outcome, Outcome::NotMade { why } if why.contains("which of them is the declared one")),
+            matches!(&made.outcome, Outcome::NotMade { why } if why.contains("it is unclear which is the declared one")),
             "{made:?}"
         );
     }
-    // The strangers of one cluster are more than the one of the other.
+    // The other cluster's members are now the majority.
     let more = healthy("3.5.33").stranger("m1").stranger("m2").etcd("m2", |etcd| etcd.cluster_id = ClusterId(0xbad));
     assert_eq!(status_of(&more).cluster_id, Some(ClusterId(0xbad)));
 }
@@ -119,10 +122,10 @@ fn learners_are_no_voters_in_what_is_said_of_quorum() {
         Check::MemberRunning,
     ]);
     let leader = found.iter().find(|finding| finding.check == Check::OneLeader).unwrap();
-    assert!(leader.found.starts_with("1 of 2 voters answer, which is no quorum; "), "{leader:?}");
+    assert!(leader.found.starts_with("1 of 2 voters respond, which is not a quorum; "), "{leader:?}");
 }
 
-/// A quorum is held by whoever answers the members, not by those that we see.
+/// Quorum depends on which members can reach each other, not on which ones quorate can reach.
 #[test]
 fn what_is_not_seen_is_not_taken_for_dead() {
     let hosts_gone =
@@ -144,7 +147,7 @@ fn a_voter_that_nobody_declared_may_be_dead() {
     let quorum = status.quorum.unwrap();
     assert_eq!((quorum.voters, quorum.out_of_sight, quorum.held), (4, 1, Some(true)));
     assert_eq!(checks(&status), [Check::MemberDeclared]);
-    // It makes the quorum together with two others, and may lead.
+    // The undeclared voter forms a quorum with two others, and may be the leader.
     let one_down = there.down("m3").every_etcd(|etcd| etcd.leader = Some(MemberId(0xdead)));
     let status = status_of(&one_down);
     assert_eq!(status.quorum.unwrap().held, Some(true));
@@ -159,7 +162,8 @@ fn a_full_cluster_takes_no_writes() {
     assert!(text.contains("compact, defragment each member"), "{text}");
 }
 
-/// What `apt install etcd-server` leaves on each host: its list names `localhost` alone, so all have the same ids.
+/// This is what `apt install etcd-server` leaves on each host. Each member list contains only `localhost`, so all
+/// members have the same IDs.
 #[test]
 fn hosts_that_each_run_a_cluster_of_their_own_are_no_cluster_that_is_well() {
     let apart = ["m1", "m2", "m3"].iter().fold(healthy("3.5.33"), |all, member| {
@@ -174,7 +178,7 @@ fn hosts_that_each_run_a_cluster_of_their_own_are_no_cluster_that_is_well() {
     assert!(found.found.starts_with("m1, m2 and m3 are no cluster together"), "{found:?}");
     let status = status_of(&apart);
     assert!(!status.is_well() && status.quorum.is_none() && status.leader.is_none());
-    // Two names for one host are one process.
+    // Two names for the same host refer to one process.
     let host = apart.inventory.members[0].host.clone();
     let mut twice = apart;
     twice.inventory.members.iter_mut().for_each(|view| view.host = host.clone());

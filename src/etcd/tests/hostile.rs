@@ -1,4 +1,4 @@
-//! Servers that are slow, endless, broken or no etcd at all: each gets its own clear error, within the deadline.
+//! Tests that slow, endless, broken and non-etcd servers each produce a distinct, clear error within the deadline.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use crate::units::Revision;
 
 const SHORT: Duration = Duration::from_millis(300);
 
-/// A client of a server that reads one request head and answers with these bytes.
+/// Returns a client for a server that reads one request's headers and responds with these bytes.
 async fn answered_with(answer: &'static [u8]) -> Client {
     let port = serve(move |mut stream: TcpStream| async move {
         read_head(&mut stream).await;
@@ -43,7 +43,7 @@ fn of_version(result: Result<crate::etcd::VersionAnswer, EtcdError>) -> EtcdErro
 
 #[tokio::test]
 async fn nothing_listens() {
-    // Bound and dropped: nobody else is given this port right away.
+    // Bind and drop the listener. The port is not reassigned right away.
     let port = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap().port();
     let client = client(port, None, Duration::from_secs(5));
     let error = of_version(client.version().await);
@@ -83,7 +83,7 @@ async fn an_unhealthy_member_is_no_error() {
 async fn no_http_at_all() {
     let client = answered_with(b"SSH-2.0-OpenSSH_9.2\r\n").await;
     let error = of_version(client.version().await);
-    assert!(matches!(&error, EtcdError::Malformed { expected: "an HTTP/1.1 answer", .. }), "{error}");
+    assert!(matches!(&error, EtcdError::Malformed { expected: "an HTTP/1.1 response", .. }), "{error}");
 }
 
 #[tokio::test]
@@ -181,7 +181,7 @@ async fn grpc_to_something_that_speaks_no_http2() {
     assert!(!error.is_unsupported());
 }
 
-/// An HTTP/2 server that answers every call with this status and body.
+/// Returns a client for an HTTP/2 server that responds to every call with this status and body.
 async fn http2_server(status: u16, kind: &'static str, body: &'static [u8]) -> Client {
     use http_body_util::Full;
     use hyper_util::rt::{TokioExecutor, TokioIo};
@@ -220,7 +220,7 @@ async fn garbage_in_grpc_frames() {
 
 #[tokio::test]
 async fn a_page_over_the_limit_is_recognized_and_not_read() {
-    // A frame head that announces 256 MB.
+    // A frame header that announces 256 MB.
     let client = http2_server(200, "application/grpc", b"\0\x10\0\0\0xxxx").await;
     let error = client.digest_at(Some(Revision(1))).await.unwrap_err();
     assert!(matches!(&error, EtcdError::Refused { said, .. } if said.contains("too large")), "{error}");
@@ -233,7 +233,7 @@ async fn closing_really_closes() {
         let ended = ended.clone();
         async move {
             let mut piece = [0; 4096];
-            // An HTTP/2 client opens with its preface; an HTTP/1 one with a request.
+            // An HTTP/2 client starts with its preface, and an HTTP/1 client with a request.
             let count = stream.read(&mut piece).await.unwrap_or(0);
             if !piece[..count].starts_with(b"PRI ") {
                 let _ =
@@ -251,7 +251,7 @@ async fn closing_really_closes() {
         let client = client.clone();
         async move { client.status().await }
     });
-    // Closed until the call that hangs has ended: it may not have got as far as opening its connection.
+    // Keep closing until the hanging call ends, because it may not have opened its connection yet.
     tokio::time::timeout(Duration::from_secs(5), async {
         while !call.is_finished() {
             client.close().await;
@@ -265,7 +265,7 @@ async fn closing_really_closes() {
     assert!(call.await.unwrap().is_err());
 }
 
-/// Over SSH a dial always works; that nothing listens is known at the first read.
+/// Over SSH a dial always succeeds, and only the first read shows that nothing is listening.
 #[tokio::test]
 async fn a_refusal_that_comes_late_is_still_a_refusal() {
     let dial: crate::etcd::Dialer =

@@ -1,4 +1,4 @@
-//! Logging in, against a member that is a script: what it is told, how often, and what its refusals become.
+//! Tests logins against a mock member: what it receives, how often, and which errors its refusals become.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -19,15 +19,15 @@ use crate::units::Hinted;
 
 const PASSWORD: &str = "correct horse battery";
 
-/// A member with authentication, of which one user is known: `root`, or one that may do nothing.
+/// The behavior of a mock member, whose only user is `root`.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Kind {
     On,
-    /// Tokens that it gives are of no use.
+    /// It rejects the tokens that it issues.
     Forgetful,
-    /// Its user may do nothing.
+    /// Its user has no permissions.
     Strict,
-    /// Authentication is off; tokens of before are refused all the same, as etcd does.
+    /// Authentication is disabled. Old tokens are still rejected, as etcd does.
     Off,
 }
 
@@ -35,7 +35,7 @@ struct Books {
     kind: Kind,
     logins: u32,
     calls: u32,
-    /// The one token that is good.
+    /// The only valid token.
     token: Option<String>,
 }
 
@@ -149,7 +149,7 @@ fn message(message: &impl prost::Message) -> Answer {
     Response::builder().header("content-type", "application/grpc").body(body).unwrap()
 }
 
-/// What a denied request says, and of what kind it is; the password is never part of it.
+/// Returns the kind and text of a denial, and checks that the text does not contain the password.
 async fn denied(script: &Script) -> (Denial, String) {
     let error = script.client.linearizable_read().await.unwrap_err();
     let text = format!("{error} {error:?}");
@@ -171,11 +171,11 @@ async fn one_login_serves_all_requests_also_those_at_once() {
     client.linearizable_read().await.unwrap();
     let (logins, calls) = script.counted();
     assert_eq!(logins, 1);
-    // Three that were denied at first at most, their second tries, and the last one.
+    // At most three initial denials, their retries, and the last request.
     assert!((5..=7).contains(&calls), "{calls}");
     client.close().await;
     client.linearizable_read().await.unwrap();
-    assert_eq!(script.counted(), (2, calls + 2), "a token is of no use on another connection");
+    assert_eq!(script.counted(), (2, calls + 2), "a token is not reused on another connection");
 }
 
 #[tokio::test]
@@ -239,14 +239,14 @@ async fn authentication_that_is_turned_off_meanwhile_needs_no_token_any_more() {
     let script = Script::begin(Kind::On, Some(PASSWORD)).await;
     script.client.linearizable_read().await.unwrap();
     script.turn_off();
-    // The old token is refused, the login is as well, and without either it goes on.
+    // The old token is rejected, and so is the login. The request then succeeds without either.
     script.client.linearizable_read().await.unwrap();
     assert_eq!(script.counted(), (2, 4));
     script.client.linearizable_read().await.unwrap();
     assert_eq!(script.counted(), (2, 5));
 }
 
-/// A v2 API that wants a password answers 401 without one.
+/// Starts a v2 API that responds 401 to requests without the password.
 async fn v2_member(books: Arc<Mutex<Vec<Option<String>>>>) -> u16 {
     let wanted = format!("Basic {}", base64::engine::general_purpose::STANDARD.encode(format!("root:{PASSWORD}")));
     serve(move |stream: TcpStream| {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use crate::etcd::testing::{RealMember, eventually, release};
 use crate::etcd::{AuthState, Client, Consistency, Denial, Endpoint, EtcdError, Login};
 
-/// `etcdctl` of that release, with `stdin`.
+/// Runs the release's `etcdctl` with `stdin`.
 fn etcdctl(release: &std::path::Path, port: u16, args: &[&str], stdin: &str) {
     use std::io::Write as _;
     let mut child = std::process::Command::new(release.join("etcdctl"))
@@ -23,7 +23,7 @@ fn etcdctl(release: &std::path::Path, port: u16, args: &[&str], stdin: &str) {
     assert!(output.status.success(), "{args:?}: {output:?}");
 }
 
-/// Everything that takes the role root; the snapshot first, which nothing has logged in for.
+/// Makes every request that needs the root role. The snapshot comes first, so that it has to trigger the login.
 async fn may_do_all(client: &Client, hash_kv: bool) {
     client.may_take_snapshots().await.unwrap();
     client.snapshot(&mut tokio::io::sink(), &|_, _| {}).await.unwrap();
@@ -39,7 +39,7 @@ async fn may_do_all(client: &Client, hash_kv: bool) {
     }
 }
 
-/// Whom a version gives a snapshot to where authentication is on.
+/// Who may take a snapshot on a version if authentication is enabled.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Snapshots {
     ToRoot,
@@ -74,7 +74,7 @@ async fn logs_in(version: &str, hash_kv: bool, snapshots: Snapshots) {
     ] {
         etcdctl(&release, port, args, stdin);
     }
-    // This one has asked before, when it needed no user.
+    // This client was already in use before authentication was enabled.
     assert_eq!(root.get(b"a").await.unwrap().unwrap().value, b"1");
     may_do_all(&as_user("root", "the-password"), hash_kv).await;
 
@@ -101,7 +101,7 @@ async fn logs_in(version: &str, hash_kv: bool, snapshots: Snapshots) {
         assert_eq!(denial(ann.may_take_snapshots().await.unwrap_err()), Denial::NotPermitted);
     }
 
-    // The member forgets all tokens.
+    // A restart makes the member forget all tokens.
     member.kill();
     member.start_again().await;
     eventually("the same client again", Duration::from_secs(30), || root.get(b"a")).await;
@@ -149,7 +149,7 @@ async fn logs_in_to_3_7() {
     logs_in("3.7.1", true, Snapshots::ToRoot).await;
 }
 
-/// 3.0 says of a client without a user what it says of one without the right, and gives out snapshots and states to all.
+/// 3.0 reports a missing user in the same way as a missing permission, and serves snapshots and status to any client.
 #[tokio::test]
 #[ignore = "needs etcd"]
 async fn logs_in_to_3_0() {

@@ -43,7 +43,7 @@ async fn speaks_v2(version: &str) {
     assert_eq!(changed.keys, 50);
     assert_ne!(changed.digest, digest.digest);
     client.close().await;
-    assert_eq!(client.v2_count().await.unwrap(), 50, "a closed client opens its connection again");
+    assert_eq!(client.v2_count().await.unwrap(), 50, "a closed client reconnects");
 }
 
 #[tokio::test]
@@ -101,7 +101,7 @@ async fn from_3_4_on_v2_is_off() {
     }
 }
 
-/// What changed with the versions, as the API tells it.
+/// The API features that differ between versions.
 struct Has {
     hash_kv: bool,
     applied_index: bool,
@@ -156,7 +156,7 @@ async fn speaks_v3(version: &str, has: Has) {
         Err(error) if !has.hash_kv => assert!(error.is_unsupported(), "{error}"),
         other => panic!("{other:?}"),
     }
-    // To nobody: 3.3 waits for it to the deadline, from 3.4 on it is refused.
+    // The transferee does not exist. 3.3 waits for it until the deadline, and 3.4 and later refuse.
     if !has.hash_kv {
         assert!(client.move_leader(MemberId(12345)).await.unwrap_err().is_unsupported());
     } else if has.applied_index {
@@ -169,7 +169,7 @@ async fn speaks_v3(version: &str, has: Has) {
     digests(&client, revision).await;
     snapshots(&client).await;
     client.close().await;
-    assert!(client.linearizable_read().await.unwrap() > revision, "a closed client opens its connection again");
+    assert!(client.linearizable_read().await.unwrap() > revision, "a closed client reconnects");
 }
 
 async fn digests(client: &Client, revision: Revision) {
@@ -259,7 +259,7 @@ async fn a_digest_is_read_in_pages_that_fit() {
     let release = release("3.2.32");
     let member = RealMember::start(&release, &[]).await;
     let client = member.client();
-    // The first page of 256 keys would be over 16 MB.
+    // A first page of 256 keys would exceed 16 MB.
     for number in 0..40 {
         client.put(format!("key-{number}").as_bytes(), &vec![b'x'; 1_000_000]).await.unwrap();
     }
@@ -283,7 +283,7 @@ async fn a_member_that_dies_and_comes_back_is_found_again() {
     client.version().await.unwrap();
 }
 
-/// The whole way: client certificate, gRPC by ALPN, HTTP beside it.
+/// Tests TLS end to end: a client certificate, gRPC through ALPN, and HTTP on the same port.
 async fn speaks_tls(version: &str, has_v3: bool) {
     let release = release(version);
     let file = |name: &str| format!("{}/src/etcd/testdata/{name}", env!("CARGO_MANIFEST_DIR"));

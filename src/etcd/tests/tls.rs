@@ -1,4 +1,4 @@
-//! TLS: what works, and that each wrong certificate is called by its fault.
+//! Tests that valid TLS setups work, and that each invalid certificate gets an error that names its fault.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -49,7 +49,7 @@ async fn server_of(
         }
     };
     let chain = vec![CertificateDer::from_pem_slice(cert.as_bytes()).unwrap()];
-    // Whatever the certificate is, it is shown.
+    // Present the certificate without validating it.
     let identity = rustls::sign::SingleCertAndKey::from(rustls::sign::CertifiedKey::new(chain, key));
     let acceptor = TlsAcceptor::from(Arc::new(builder.with_cert_resolver(Arc::new(identity))));
     serve(move |stream: TcpStream| {
@@ -98,12 +98,12 @@ async fn each_wrong_server_certificate_is_named() {
     assert!(fault(&to(port, access("localhost"))).await.contains("no subject alternative names"));
     let port = server(pem!("other-name.pem"), pem!("other-name.key"), None).await;
     let text = fault(&to(port, access("127.0.0.1"))).await;
-    assert!(text.contains("not for \"127.0.0.1\" but for") && text.contains("elsewhere.example"), "{text}");
+    assert!(text.contains("not valid for \"127.0.0.1\", only for") && text.contains("elsewhere.example"), "{text}");
     let port = server(pem!("expired.pem"), pem!("expired.key"), None).await;
     assert!(fault(&to(port, access("127.0.0.1"))).await.contains("has expired"));
     let port = server(pem!("server.pem"), pem!("server.key"), None).await;
     let stranger = TlsAccess { ca_pem: Some(pem!("other-ca.pem").to_owned()), ..access("127.0.0.1") };
-    assert!(fault(&to(port, stranger)).await.contains("not signed by the CA"));
+    assert!(fault(&to(port, stranger)).await.contains("not signed by the trusted CA"));
 }
 
 #[tokio::test]
@@ -120,18 +120,18 @@ async fn client_certificates() {
     let stranger = to(port, with(pem!("stranger.pem"), pem!("stranger.key")));
     assert!(fault(&stranger).await.contains("refused the client certificate"));
     let mixed = to(port, with(pem!("client.pem"), pem!("stranger.key")));
-    assert!(fault(&mixed).await.contains("belong together"));
+    assert!(fault(&mixed).await.contains("matches the key"));
 }
 
 #[tokio::test]
 async fn certificates_that_etcd_takes_are_taken() {
-    // One that is its own authority.
+    // A self-signed certificate.
     let port = server(pem!("itself.pem"), pem!("itself.key"), None).await;
     let trusting = |ca: &str, name| TlsAccess { ca_pem: Some(ca.to_owned()), ..access(name) };
     assert!(to(port, trusting(pem!("itself.pem"), "127.0.0.1")).version().await.is_ok());
-    assert!(fault(&to(port, trusting(pem!("itself.pem"), "localhost"))).await.contains("not for"));
+    assert!(fault(&to(port, trusting(pem!("itself.pem"), "localhost"))).await.contains("not valid for"));
     fault(&to(port, trusting(pem!("ca.pem"), "127.0.0.1"))).await;
-    // The curve P-521, on both sides; and a client's of version 1.
+    // The P-521 curve on both sides, and then a version 1 client certificate.
     let port = server(pem!("p521.pem"), pem!("p521.key"), Some(pem!("ca.pem"))).await;
     let with = |cert: &str, key: &str| TlsAccess {
         cert_pem: Some(cert.to_owned()),
@@ -151,26 +151,26 @@ async fn a_certificate_that_was_read_on_the_members_host_is_known() {
             assert_eq!(to(port, shown(cert)).version().await.unwrap().server.to_string(), "3.2.32");
             fault(&to(port, shown(pem!("server.pem")))).await;
         }
-        // Somebody who has the certificate, and not its key.
+        // A server that has the certificate but not its key.
         let port = server_of(&[version], pem!("version1.pem"), pem!("server.key"), None).await;
         fault(&to(port, shown(pem!("version1.pem")))).await;
     }
-    // As etcd makes it for itself, with --auto-tls: nobody else has signed it.
+    // A self-signed certificate, as etcd generates with --auto-tls.
     let port = server(pem!("itself.pem"), pem!("itself.key"), None).await;
     assert!(to(port, TlsAccess { ca_pem: None, ..shown(pem!("itself.pem")) }).version().await.is_ok());
-    // What a client of old would refuse as well.
+    // Certificates that an older client would also refuse.
     let port = server(pem!("expired.pem"), pem!("expired.key"), None).await;
     assert!(fault(&to(port, shown(pem!("expired.pem")))).await.contains("has expired"));
     let port = server(pem!("other-name.pem"), pem!("other-name.key"), None).await;
-    assert!(fault(&to(port, shown(pem!("other-name.pem")))).await.contains("not for"));
+    assert!(fault(&to(port, shown(pem!("other-name.pem")))).await.contains("not valid for"));
 }
 
 #[tokio::test]
 async fn what_cannot_be_used_is_said_before_anything_is_sent() {
     let port = server(pem!("server.pem"), pem!("server.key"), None).await;
     let cases = [
-        (TlsAccess { ca_pem: None, ..access("127.0.0.1") }, "no CA certificate is known"),
-        (TlsAccess { ca_pem: Some("not pem".to_owned()), ..access("127.0.0.1") }, "holds no certificate"),
+        (TlsAccess { ca_pem: None, ..access("127.0.0.1") }, "no CA certificate to verify it with"),
+        (TlsAccess { ca_pem: Some("not pem".to_owned()), ..access("127.0.0.1") }, "contains no certificate"),
         (TlsAccess { server_name: "a b".to_owned(), ..access("") }, "neither a host name nor an IP"),
         (TlsAccess { cert_pem: Some(String::new()), ..access("127.0.0.1") }, "without its key"),
         (
@@ -179,7 +179,7 @@ async fn what_cannot_be_used_is_said_before_anything_is_sent() {
                 key_pem: Some("secret".to_owned()),
                 ..access("127.0.0.1")
             },
-            "not an unencrypted private key",
+            "not an unencrypted PEM private key",
         ),
     ];
     for (access, expected) in cases {

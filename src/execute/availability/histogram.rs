@@ -1,18 +1,18 @@
-//! How long answers took, as counts in buckets: bounded memory, and quantiles that are right to a sixteenth.
+//! A latency histogram with bounded memory. Its quantiles are accurate to one sixteenth.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// Buckets in which a power of two is split: a quantile is too high by less than one part in so many.
+/// The number of buckets for each power of two. A quantile is too high by less than one part in this many.
 const PARTS: u32 = 16;
 const PARTS_BITS: u32 = PARTS.ilog2();
 
-/// Longer times count as this one: no try is given so long.
+/// Longer latencies are clamped to this. No request has such a long timeout.
 const LONGEST_US: u64 = 1 << 36;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Histogram {
-    /// By bucket; at most some 500 of them.
+    /// The count of each bucket. There are at most about 500 buckets.
     counts: BTreeMap<u32, u64>,
     total: u64,
 }
@@ -24,7 +24,7 @@ impl Histogram {
         self.total += 1;
     }
 
-    /// So many of a hundred took no longer, rounded up to the bucket's end; `None` where there is nothing.
+    /// Returns the given percentile, rounded up to the end of its bucket, or `None` if the histogram is empty.
     pub fn quantile(&self, percent: u64) -> Option<Duration> {
         let wanted = self.total.saturating_mul(percent).div_ceil(100).max(1);
         let mut seen = 0;
@@ -35,19 +35,20 @@ impl Histogram {
     }
 }
 
-/// Times below [`PARTS`] microseconds have a bucket each; above, each power of two has [`PARTS`].
+/// Returns the bucket of a latency. Each value below [`PARTS`] microseconds has its own bucket. Above that, each power
+/// of two has [`PARTS`] buckets.
 fn bucket(us: u64) -> u32 {
     match us.checked_ilog2() {
         Some(power) if power >= PARTS_BITS => {
             let part = u32::try_from(us >> (power - PARTS_BITS)).unwrap_or(u32::MAX) - PARTS;
             (power - PARTS_BITS + 1) * PARTS + part
         }
-        // Below 16: it fits.
+        // The value is below 16, so it fits.
         _ => u32::try_from(us).unwrap_or(0),
     }
 }
 
-/// The longest time that falls into a bucket.
+/// Returns the largest latency in a bucket.
 fn end_of(bucket: u32) -> u64 {
     match (bucket / PARTS).checked_sub(1) {
         None => u64::from(bucket),

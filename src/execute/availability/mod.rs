@@ -1,15 +1,17 @@
-//! Availability: what a client of the cluster meets while a run works on it.
+//! Measures the availability that clients see during a run.
 //!
-//! All through a run one small request after the other goes through every member's client URL, at a bounded rate; what came of
-//! each, and when, is kept here as counts, in bounded memory. [`record`] is the pure part: tries in, figures out. [`probe`] asks,
-//! beside the driver, over connections of its own. It never disturbs: its errors are no errors of the run, it keeps no run from
-//! ending, and it lets go of a member that is about to be stopped ([`quiet`]).
+//! Throughout a run, small requests are sent to every member's client URL, one at a time and at a limited rate. Their
+//! outcomes and times are kept as counts, in bounded memory. [`record`] is the pure part, which turns attempts into
+//! statistics. [`probe`] sends the requests alongside the driver, over its own connections. It never interferes with
+//! the run: its errors do not fail the run, it does not delay the end of the run, and it disconnects from a member that
+//! is about to be stopped ([`quiet`]).
 //!
-//! **A stall** of the cluster is the time from one answer, through whichever member, to the next: what a client notices that
-//! asks the next member when one does not answer. The writing client of the benchmarks counts alike. A stall of one member is
-//! the time from one answer of it to the next. What is before the first answer is none; one that goes on is as long as it has
-//! lasted so far. The pauses that the probe itself makes are in it, so figures of a pause between two tries (200 ms for one
-//! member, by default) say nothing. Time in which the controller stood still, and nobody was asked, does not count.
+//! A **stall** of the cluster is the time between two consecutive responses from any members. That is what a client
+//! notices if it fails over to the next member, and the benchmarks' writing client measures it the same way. A stall of
+//! one member is the time between two of its responses. The time before the first response is not a stall, and an
+//! ongoing stall counts with its length so far. Stalls include the probe's own pauses, so values around the probe
+//! interval (by default 200 ms for one member) are meaningless. Time during which the controller was suspended and sent
+//! no requests does not count.
 
 mod histogram;
 pub mod probe;

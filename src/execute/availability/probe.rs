@@ -1,4 +1,4 @@
-//! Asks every member, one small request after the other, and writes into the [`Record`] what came of each.
+//! Sends small requests to every member, one at a time, and writes each outcome to the [`Record`].
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -21,35 +21,36 @@ use crate::plan::model::{Action, Plan, StepId};
 use crate::spec::model::{Availability, Probe};
 use crate::units::{Hinted, MemberName};
 
-/// The key that is read, and written where the spec says so. It need not be there.
+/// The key that is read, or written if the spec asks for that. It need not exist.
 pub const KEY: &str = "quorate-availability";
-/// What is written: always the same.
+/// The constant value that is written.
 const VALUE: &str = "quorate watches the availability";
 
-/// For one try over a connection that is open; a client gives up about then.
+/// The timeout for a request on an open connection. A typical client gives up after about this long.
 const TRY_BOUND: Duration = Duration::from_secs(1);
 
-/// For one that has to connect, and perhaps log in, first.
+/// The timeout for a request that must first connect, and possibly authenticate.
 const CONNECT_BOUND: Duration = Duration::from_secs(3);
 
-/// How often time is noted: stalls that go on grow by so much.
+/// How often the clock is recorded. An ongoing stall grows in steps of this size.
 const NOTE_EVERY: Duration = Duration::from_millis(50);
 
-/// A member that did not answer so often in a row is asked once a second only.
+/// After this many consecutive failures, a member is probed only once a second.
 const PATIENT_AFTER: u32 = 50;
 const PATIENT_PAUSE: Duration = Duration::from_secs(1);
 
-/// The v2 API has no tokens: etcd hashes the password anew for each request (bcrypt, some 60 ms of a processor), so a member
-/// is asked as a user this seldom only, unless a bound has to be held to. Less than what is told of as a stall.
+/// The probe interval for authenticated v2 requests, unless a stall limit must be enforced. The v2 API has no tokens,
+/// so etcd hashes the password for every request (bcrypt, about 60 ms of CPU). The interval is below the threshold at
+/// which a stall is reported.
 const COSTLY_PAUSE: Duration = Duration::from_millis(800);
 
-/// Where a member says so often in a row that the user may not do this, nobody is asked any more.
+/// All probing stops if a member denies permission this many times in a row.
 const MOST_DENIALS: u32 = 3;
 
-/// At the end of a run, for all that is left to do: the key that was written is removed.
+/// The timeout for the cleanup at the end of a run, which removes the key that was written.
 const END_BOUND: Duration = Duration::from_secs(3);
 
-/// Watches the members of one run; whoever drops it ends the watching.
+/// Probes the members during one run. Dropping it stops the probing.
 pub struct Watcher {
     watched: Option<Watched>,
 }
@@ -64,14 +65,14 @@ struct Watched {
 struct Shared {
     record: Mutex<Record>,
     begun: Instant,
-    /// What etcd said to a user who may not do this; nobody is asked any more.
+    /// etcd's error, once it has denied permission. All probing then stops.
     denied: watch::Sender<Option<String>>,
     knowledge: Knowledge,
 }
 
 impl Shared {
     fn record(&self) -> MutexGuard<'_, Record> {
-        // A panic while counting must not stop the work: the figures may be odd, no more.
+        // A panic while counting must not stop the run. At worst, the statistics are off.
         self.record.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -81,7 +82,8 @@ impl Shared {
     }
 }
 
-/// Members are stopped one after the other, and the cluster serves all along: only then there is something to see.
+/// Returns whether the plan stops members one at a time while the cluster keeps serving. Only then is there anything to
+/// measure.
 fn is_rolling(plan: &Plan) -> bool {
     let is_member = |action: &Action| matches!(action, Action::Member(_));
     let stops_all = |action: &Action| {
@@ -125,7 +127,7 @@ impl Watcher {
         Self { watched: Some(watched) }
     }
 
-    /// What follows is of this step.
+    /// Attributes the following requests to this step.
     pub fn turn_to(&self, step: StepId) {
         if let Some(watched) = &self.watched {
             watched.shared.note(|record, now| {
@@ -135,24 +137,25 @@ impl Watcher {
         }
     }
 
-    /// What was seen during a step that is over.
+    /// Returns the statistics of a finished step.
     pub fn end_step(&self, step: StepId) -> Option<Answers> {
         self.watched.as_ref()?.shared.record().end_step(step)
     }
 
-    /// A stall that was longer than the spec bears, how long it was until now, and the bound.
+    /// Returns the stall that exceeded the spec's limit, the longest stall so far, and the limit.
     pub fn stalled(&self) -> Option<(Stalled, Duration, Duration)> {
         let watched = self.watched.as_ref()?;
         let record = watched.shared.record();
         Some((record.stalled()?, record.longest_stall(), watched.policy.max_stall?.duration()))
     }
 
-    /// Who tells the view.
+    /// Returns the reporter that sends live updates to the view.
     pub fn teller(&self) -> Teller {
         Teller { shared: self.watched.as_ref().map(|watched| watched.shared.clone()) }
     }
 
-    /// Asks nobody any more, and takes away what was written. Bounded; what it cannot do is a notice.
+    /// Stops probing and removes the key that was written. The cleanup has a timeout, and a failure is reported as a
+    /// notice.
     pub async fn end(&mut self, events: &(dyn Fn(Event) + Send + Sync)) -> Seen {
         let Some(mut watched) = self.watched.take() else { return Seen::default() };
         watched.shared.note(Record::tick);
@@ -161,8 +164,8 @@ impl Watcher {
         if left == Tidied::Left {
             events(Event::Notice {
                 text: format!(
-                    "the key {KEY}, which was written to see whether writes go through, could not be removed: \
-                     `etcdctl del {KEY}` does it (of the v2 API: `etcdctl rm /{KEY}`)"
+                    "cannot remove the key {KEY}, which was written to probe availability; remove it with `etcdctl \
+                     del {KEY}` (v2 API: `etcdctl rm /{KEY}`)"
                 ),
             });
         }
@@ -173,7 +176,7 @@ impl Watcher {
     }
 }
 
-/// What was seen and not written down yet when a run ended.
+/// The statistics that were not yet journaled when a run ended.
 #[derive(Debug, Default)]
 pub struct Seen {
     pub steps: Vec<(StepId, Answers)>,
@@ -206,19 +209,19 @@ async fn remove_key(client: &Client, knowledge: &Knowledge) -> Result<(), EtcdEr
     }
 }
 
-/// By the version of the member and of its cluster.
+/// Returns the API to use, based on the member's version and the cluster version.
 async fn api_of(client: &Client, knowledge: &Knowledge) -> Result<ClientApi, EtcdError> {
     let version = client.version().await?;
     Ok(knowledge.features(served_as(&version, knowledge)).api())
 }
 
-/// Sends the last seconds to the view, and says once that nobody is asked any more.
+/// Sends the recent availability to the view, and reports once if probing stops.
 pub struct Teller {
     shared: Option<Arc<Shared>>,
 }
 
 impl Teller {
-    /// For as long as it is not dropped.
+    /// Reports until the future is dropped.
     pub async fn tell(self, events: &(dyn Fn(Event) + Send + Sync)) -> Infallible {
         let Some(shared) = self.shared else { return std::future::pending().await };
         let mut denied = shared.denied.subscribe();
@@ -241,8 +244,8 @@ impl Teller {
 
 fn not_watched(said: &str) -> String {
     format!(
-        "availability is not watched from here on, and no max_stall is held to: {said}; the run goes on \
-         (`rollout {{ availability = \"off\" }}` does not ask)"
+        "availability is no longer monitored, and max_stall is not enforced: {said}; the run continues (set `rollout \
+         {{ availability = \"off\" }}` to disable the probe)"
     )
 }
 
@@ -263,7 +266,7 @@ struct One {
     away: watch::Receiver<bool>,
     pause: Duration,
     has_bound: bool,
-    /// Members are not asked all at once: the part of a pause after which this one is.
+    /// This member's offset, as a fraction of the probe interval, so that members are not all probed at once.
     turn: f64,
 }
 
@@ -318,7 +321,8 @@ impl One {
         self.asker.is_costly() && !self.has_bound
     }
 
-    /// How long this member is left alone between two tries, where that is longer than it is for others.
+    /// Returns the delay between this member's probes if it must be longer than the normal interval, and otherwise
+    /// zero.
     fn longer_pause(&self, failures: u32) -> Duration {
         if failures >= PATIENT_AFTER {
             PATIENT_PAUSE
@@ -335,7 +339,7 @@ async fn is_away(away: &mut watch::Receiver<bool>) -> bool {
 }
 
 enum Trouble {
-    /// Not within the bound of a try.
+    /// The request timed out.
     Late,
     Etcd(EtcdError),
 }
@@ -362,11 +366,11 @@ impl Trouble {
     }
 }
 
-/// Makes the requests to one member.
+/// Sends the requests to one member.
 struct Asker {
     client: Client,
     probe: Probe,
-    /// Told by its version; asked again after a failure, for it may be another one by then.
+    /// The API for the member's version. It is detected again after a failure, because the version may have changed.
     api: Option<ClientApi>,
     is_connected: bool,
 }
@@ -377,7 +381,7 @@ impl Asker {
         let asked = match timeout(bound, self.once(knowledge)).await {
             Ok(asked) => asked.map_err(Trouble::Etcd),
             Err(_) => {
-                // Whatever is stuck would be stuck for the next try as well.
+                // A stuck connection would block the next request too.
                 self.client.close().await;
                 Err(Trouble::Late)
             }

@@ -1,5 +1,5 @@
-//! Keeping the probe away from a member while that is stopped: an open connection makes newer versions wait a second, which
-//! the members' clients would feel.
+//! Suspends the probe of a member while it is being stopped. An open connection delays the shutdown of newer versions
+//! by a second, which clients would notice.
 
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -7,13 +7,13 @@ use tokio::sync::watch;
 
 use crate::etcd::Client;
 
-/// Between the probe of one member and whoever stops that member.
+/// Coordinates one member's probe with the code that stops the member.
 #[derive(Clone)]
 pub struct Quiet(Arc<Shared>);
 
 struct Shared {
     away: watch::Sender<bool>,
-    /// The probe's own, once there is a probe.
+    /// The probe's client, once a probe exists.
     client: Mutex<Option<Client>>,
 }
 
@@ -24,13 +24,14 @@ impl Default for Quiet {
 }
 
 impl Quiet {
-    /// The probe begins; it asks only while the value is false, and drops a try as soon as it is true.
+    /// Registers the probe. It sends requests only while the returned value is false, and abandons a request as soon as
+    /// it becomes true.
     pub(super) fn begin(&self, client: &Client) -> watch::Receiver<bool> {
         *self.0.client.lock().unwrap_or_else(PoisonError::into_inner) = Some(client.clone());
         self.0.away.subscribe()
     }
 
-    /// When it returns, the probe has no connection to the member, and makes none for as long as the answer lives.
+    /// Closes the probe's connection to the member. The probe does not reconnect until the returned guard is dropped.
     pub async fn keep_away(&self) -> Away {
         self.0.away.send_replace(true);
         let away = Away(self.clone());
@@ -42,7 +43,7 @@ impl Quiet {
     }
 }
 
-/// The probe keeps away.
+/// A guard that keeps the probe suspended.
 #[must_use]
 pub struct Away(Quiet);
 

@@ -1,5 +1,5 @@
-//! The books of the tries: who answered when, after how long; by step and for all of the run. No clock: every `now` is a
-//! reading of one that only goes forward, since the run began.
+//! Records which member responded when and how fast, for each step and for the whole run. It has no clock: every `now`
+//! is the monotonic time since the run started.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -13,10 +13,11 @@ use crate::plan::model::StepId;
 use crate::spec::model::Probe;
 use crate::units::MemberName;
 
-/// Nothing was noted for longer than this, though it is many times a second: the controller stood still, and nobody was asked.
+/// Time is recorded many times a second, so a longer gap than this means that the controller was suspended and sent no
+/// requests.
 const STANDSTILL: Duration = Duration::from_secs(1);
 
-/// Why a try was not answered.
+/// Why a request failed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Cause {
     Unreachable,
@@ -24,17 +25,17 @@ pub enum Cause {
     Refused,
 }
 
-/// What came of one try.
+/// The outcome of one request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Outcome {
     Answered,
     Failed(Cause),
 }
 
-/// A stall of the cluster that was longer than it may be.
+/// A cluster stall that exceeded the limit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Stalled {
-    /// The step in hand when that was seen.
+    /// The current step when the stall was detected.
     pub step: Option<StepId>,
     pub began: Duration,
 }
@@ -82,7 +83,7 @@ impl Tally {
     }
 }
 
-/// To whole milliseconds: no answer took 0.
+/// Rounds up to whole milliseconds, so that no latency is reported as 0.
 const ROUND_UP: Duration = Duration::from_micros(999);
 
 #[derive(Debug, Default, Clone)]
@@ -99,13 +100,13 @@ struct Member {
     recent: Recent,
 }
 
-/// All that is kept of a run: for each member, and each step that is not over.
+/// The statistics of a run, for each member and each unfinished step.
 #[derive(Debug)]
 pub struct Record {
     probe: Probe,
     bound: Option<Duration>,
     members: BTreeMap<MemberName, Member>,
-    /// The last answer of whichever member.
+    /// The time of the last response from any member.
     last: Option<Duration>,
     noted: Duration,
     step: Option<StepId>,
@@ -115,7 +116,7 @@ pub struct Record {
 }
 
 impl Record {
-    /// `bound`: the longest stall of the cluster that is borne.
+    /// `bound` is the longest cluster stall that is allowed.
     pub fn new(probe: Probe, members: impl IntoIterator<Item = MemberName>, bound: Option<Duration>) -> Self {
         Self {
             probe,
@@ -130,12 +131,12 @@ impl Record {
         }
     }
 
-    /// What follows is of this step.
+    /// Attributes the following requests to this step.
     pub fn turn_to(&mut self, step: StepId) {
         self.step = Some(step);
     }
 
-    /// A try ended `now`.
+    /// Records a request that ended at `now`.
     pub fn tried(&mut self, name: &MemberName, outcome: Outcome, took: Duration, now: Duration) {
         self.tick(now);
         let Some(member) = self.members.get_mut(name) else { return };
@@ -156,7 +157,7 @@ impl Record {
         }
     }
 
-    /// Time passes: stalls that go on grow. Many times a second.
+    /// Advances the time, which extends ongoing stalls. Call it many times a second.
     pub fn tick(&mut self, now: Duration) {
         let unnoted = now.saturating_sub(self.noted);
         self.noted = self.noted.max(now);
@@ -180,30 +181,30 @@ impl Record {
         }
     }
 
-    /// The first stall that was longer than it may be.
+    /// Returns the first stall that exceeded the limit.
     pub fn stalled(&self) -> Option<Stalled> {
         self.stalled
     }
 
-    /// The longest stall of the cluster so far.
+    /// Returns the longest cluster stall so far.
     pub fn longest_stall(&self) -> Duration {
         self.all.cluster.stall
     }
 
-    /// Of a step that is over. `None` where nobody was asked during it.
+    /// Returns the statistics of a finished step, or `None` if no request was sent during it.
     pub fn end_step(&mut self, step: StepId) -> Option<Answers> {
-        // What is asked until the next one begins is of none.
+        // Requests belong to no step until the next one starts.
         self.step.take_if(|now| *now == step);
         let tallies = self.steps.remove(&step)?;
         (tallies.cluster.tries > 0).then(|| self.answers(&tallies, None))
     }
 
-    /// Steps that were begun, and are not over.
+    /// Returns the steps that have started but not finished.
     pub fn open_steps(&self) -> Vec<StepId> {
         self.steps.keys().copied().collect()
     }
 
-    /// Of all of the run. `None` where nobody was asked.
+    /// Returns the statistics of the whole run, or `None` if no request was sent.
     pub fn whole(&self) -> Option<Answers> {
         let cell = self.members.values().map(|member| member.whole.cell()).max()?;
         let letters = self.members.iter().map(|(name, member)| (name.clone(), member.whole.letters(cell)));
@@ -216,7 +217,7 @@ impl Record {
         Answers { probe: self.probe, cluster: tallies.cluster.measured(), members, strip }
     }
 
-    /// The last seconds of each member.
+    /// Returns each member's availability over the last few seconds.
     pub fn recent(&mut self, now: Duration) -> Vec<MemberStrip> {
         let each = self.members.iter_mut().map(|(name, member)| MemberStrip {
             member: name.clone(),
@@ -229,7 +230,7 @@ impl Record {
     }
 }
 
-/// Whatever is noted counts for the run and for the step in hand.
+/// Returns the tallies to update: the run's and the current step's.
 fn in_hand<'r>(
     all: &'r mut Tallies,
     steps: &'r mut BTreeMap<StepId, Tallies>,

@@ -1,24 +1,25 @@
-//! Answers over time as one mark for each span: all of a run in bounded memory, and the last seconds for the terminal.
+//! Availability over time, as one mark for each interval. One strip covers the whole run in bounded memory, and another
+//! covers the last few seconds for the terminal.
 
 use std::collections::VecDeque;
 use std::time::Duration;
 
-/// Answers that took so long are marked.
+/// The latencies at which a response is marked as slow or very slow.
 const SLOW: Duration = Duration::from_millis(100);
 const VERY_SLOW: Duration = Duration::from_millis(500);
 
-/// How long one mark of the terminal's strip stands for, and how many are kept.
+/// The interval of one mark in the terminal's strip, and the number of marks that are kept.
 pub const LIVE_CELL: Duration = Duration::from_millis(500);
 const MOST_LIVE_CELLS: usize = 60;
 
-/// Marks that are kept of a whole run; where it lasts longer, each stands for twice the time.
+/// The number of marks that are kept for a whole run. When a run outgrows them, each mark's interval doubles.
 pub const MOST_CELLS: usize = 240;
 const FIRST_CELL: Duration = Duration::from_millis(500);
 
-/// What came of the tries in one span; what is worse is greater.
+/// The outcome of the requests in one interval. Worse outcomes compare greater.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Mark {
-    /// Or there is no answer yet.
+    /// No request was sent, or none has completed yet.
     #[default]
     NotAsked,
     Answered,
@@ -55,7 +56,7 @@ impl Mark {
     }
 }
 
-/// All of a run.
+/// The strip of a whole run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Whole {
     cell: Duration,
@@ -69,7 +70,7 @@ impl Default for Whole {
 }
 
 impl Whole {
-    /// Something was so from one moment to the other.
+    /// Records a mark for the time between `from` and `to`.
     pub fn note(&mut self, mark: Mark, from: Duration, to: Duration) {
         while place(to, self.cell) >= MOST_CELLS {
             self.fold();
@@ -87,7 +88,7 @@ impl Whole {
         self.cell
     }
 
-    /// With marks that each stand for as long as `cell`, which is one's own or twice, four times … as long.
+    /// Renders the strip with one letter for each `cell`, which must be this strip's interval times a power of two.
     pub fn letters(&self, cell: Duration) -> String {
         let mut folded = self.clone();
         while folded.cell < cell {
@@ -102,10 +103,10 @@ impl Whole {
     }
 }
 
-/// The last seconds.
+/// The strip of the last few seconds.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Recent {
-    /// Which cell of the run the first one is.
+    /// The index of the first mark, counted from the start of the run.
     first: usize,
     marks: VecDeque<Mark>,
 }
@@ -121,7 +122,7 @@ impl Recent {
         }
     }
 
-    /// Up to the last span that is over.
+    /// Renders the strip up to the last completed interval.
     pub fn letters(&mut self, now: Duration) -> String {
         let current = place(now, LIVE_CELL);
         self.reach(current);

@@ -1,4 +1,4 @@
-//! The books, on made-up tries.
+//! Tests the availability statistics with synthetic requests.
 
 use std::time::Duration;
 
@@ -24,7 +24,7 @@ fn record(bound: Option<u64>) -> Record {
     Record::new(Probe::Read, (1..=3).map(name), bound.map(ms))
 }
 
-/// The clock goes on, noted as often as the probe does.
+/// Advances the clock, ticking as often as the probe does.
 fn pass(record: &mut Record, from: u64, to: u64) {
     for now in (from..=to).step_by(50) {
         record.tick(ms(now));
@@ -83,7 +83,7 @@ fn a_stall_that_goes_on_is_seen_before_it_ends() {
     assert_eq!(record.longest_stall(), ms(1100));
 }
 
-/// A controller that was suspended asked nobody meanwhile.
+/// A suspended controller sends no requests.
 #[test]
 fn time_in_which_the_controller_stood_still_does_not_count() {
     let mut record = record(Some(2000));
@@ -180,7 +180,7 @@ proptest! {
         prop_assert!(histogram.quantile(99).is_some());
     }
 
-    /// By members alone it is never shorter than by all of them together.
+    /// A single member's stall is never shorter than the cluster's.
     #[test]
     fn figures_agree_with_each_other(tries in prop::collection::vec((1usize..=3, any::<bool>(), 1u64..900), 1..300)) {
         let mut record = record(None);

@@ -16,10 +16,10 @@ use crate::units::{MemberName, one_line};
 
 use super::{NONE_CAME_UP, Performer, done};
 
-/// How long members that were just created are watched before the gates take over.
+/// How long newly created members are watched before the gates take over.
 const CREATED_START_WATCH: Duration = Duration::from_millis(300);
 
-/// How long a member that was told to stop may still be there: a leader tries for seven seconds to hand leadership over.
+/// How long a stopping member may keep running. A leader tries for seven seconds to transfer leadership.
 const LONGEST_FAREWELL: Duration = Duration::from_secs(15);
 
 impl Performer<'_> {
@@ -29,7 +29,7 @@ impl Performer<'_> {
         Ok(done(Detail::Nothing))
     }
 
-    /// Members of a new cluster wait for each other: they are started at once.
+    /// Starts the members in parallel, because the members of a new cluster wait for each other.
     pub(super) async fn start_together(
         &self,
         step: &Step,
@@ -64,8 +64,9 @@ impl Performer<'_> {
     }
 }
 
-/// One that runs already may be on its way down: it answers no more, and ends in a moment. Then it is started again. So is one that
-/// its host has started before the binary was replaced that belongs to its data.
+/// Starts one of the members. If it is already running but does not respond, it may be shutting down, so it is started
+/// again once it exits. It is also restarted if its host started it before the binary that matches its data was
+/// installed.
 async fn start_one_of_all(
     clock: &dyn Clock,
     name: &MemberName,

@@ -33,30 +33,30 @@ use crate::runtime::{FLUSH_DEADLINE, PreflightOutcome, PreparedSwap, RollbackPoi
 use crate::state::stamp_of;
 use crate::units::{Bytes, Hinted, MemberName, Version, one_line};
 
-/// How the failure begins where all members ended as they were started: none of them has served.
+/// The prefix of the error when all members exited as they were started, so that none has served.
 pub const NONE_CAME_UP: &str = "no member came up: ";
 
-/// Performs effects. Keeps between them only what makes a later one quicker; nothing that a resume would miss.
+/// Performs effects. It keeps state between them only to speed up later ones, so a resumed run does not need it.
 pub struct Performer<'a> {
     pub(super) plan: &'a Plan,
     pub(super) world: &'a Environment<'a>,
     pub(super) run: &'a str,
     pub(super) events: &'a (dyn Fn(Event) + Send + Sync),
-    /// Swaps that need one rename only.
+    /// The prepared swaps, which need only a rename.
     pub(super) prepared: BTreeMap<MemberName, PreparedSwap>,
-    /// What the staged binary of a member was when its digest was checked, by the version.
+    /// The fingerprint of each staged binary when its digest was verified, by member and version.
     pub(super) staged: BTreeMap<(MemberName, Version), String>,
-    /// Flag parsers that were tried right after their host got the release.
+    /// The preflight results obtained right after the release was staged on each host.
     tried: BTreeMap<MemberName, (PreflightOutcome, u32)>,
-    /// Rollback points that are not on the disk yet.
+    /// The rollback points that have not been flushed to disk yet.
     unflushed: Vec<(MemberName, RollbackPoint)>,
-    /// Members whose new binary this run has put in place, and its version.
+    /// The members whose new binary this run has installed, with its version.
     pub(super) taken: BTreeMap<MemberName, Version>,
-    /// When members were told to stop: from then on the cluster went on without them.
+    /// When each member was asked to stop. The cluster continued without it from then on.
     pub(super) stopped_at: BTreeMap<MemberName, String>,
-    /// Those that are on their way there: what could not be done, in words.
+    /// The flushes in progress. Each returns an error message if it fails.
     flushing: Vec<TaskHandle>,
-    /// Held by whoever puts one there: a member whose disk is busy answers late, and the others need to be quick then.
+    /// Allows one flush at a time. A member with a busy disk responds slowly, so the others must stay fast.
     busy_disk: Arc<Mutex<()>>,
     logs: Logs,
 }
@@ -85,12 +85,12 @@ impl<'a> Performer<'a> {
         }
     }
 
-    /// Tells what was logged since and is neither expected nor harmless.
+    /// Reports the lines logged during the run that are neither expected nor harmless.
     pub async fn tell_unexpected_log_lines(&self) {
         self.logs.tell_unexpected(self.world, self.plan, self.events).await;
     }
 
-    /// Once the last member is done: copies that were made get onto the disk, while the run waits for something else.
+    /// Starts flushing the rollback points to disk in the background. Call it once the last member is done.
     pub fn begin_flush(&mut self) {
         for (name, point) in std::mem::take(&mut self.unflushed) {
             let Ok(member) = self.world.member(&name) else { continue };
@@ -100,44 +100,44 @@ impl<'a> Performer<'a> {
                 let _one_at_a_time = busy_disk.lock().await;
                 if let Err(error) = flush.await {
                     return Some(format!(
-                        "the rollback point of {name} is not known to be on the disk yet: {error}",
+                        "the rollback point of {name} may not have been flushed to disk: {error}",
                         error = error.with_inline_hints()
                     ));
                 }
                 let error = seal.await.err()?;
                 Some(format!(
-                    "the rollback point of {name} has no digest by which a damage would be found: {error}",
+                    "the rollback point of {name} has no digest, so corruption would go undetected: {error}",
                     error = error.with_inline_hints()
                 ))
             })));
         }
     }
 
-    /// Waits for what [`Self::begin_flush`] began.
+    /// Waits for the flushes that [`Self::begin_flush`] started.
     pub async fn finish_flush(&mut self) {
         let flushing = std::mem::take(&mut self.flushing);
         if !flushing.is_empty() {
-            // One after the other: each may take all of its time.
+            // The flushes run one at a time, and each may use its whole timeout.
             let longest = FLUSH_DEADLINE.saturating_mul(u32::try_from(flushing.len()).unwrap_or(u32::MAX));
-            let what = "getting the rollback points onto the disks";
+            let what = "flushing the rollback points to disk";
             (self.events)(Event::takes_time(StepId(0), what, Some(longest)));
         }
         for flushed in join_all(flushing).await {
             match flushed {
                 Ok(None) => {}
                 Ok(Some(problem)) => self.notice(problem),
-                Err(error) => self.notice(format!("a rollback point is not known to be on the disk yet: {error}")),
+                Err(error) => self.notice(format!("a rollback point may not have been flushed to disk: {error}")),
             }
         }
     }
 
-    /// At the end of a run: what was laid beside a binary for a member whose turn did not come is taken away.
+    /// Removes the binaries that were staged for members whose turn never came. Call it at the end of a run.
     pub async fn tidy(&mut self) {
         for name in std::mem::take(&mut self.prepared).into_keys() {
             let Ok(member) = self.world.member(&name) else { continue };
             if let Err(error) = member.runtime.installer().discard_swap(&member.site.binary).await {
                 self.notice(format!(
-                    "a new binary that was laid beside {} could not be removed: {error}",
+                    "cannot remove the new binary that was staged next to {}: {error}",
                     member.site.binary,
                     error = error.with_inline_hints()
                 ));
@@ -145,7 +145,7 @@ impl<'a> Performer<'a> {
         }
     }
 
-    /// Does it, and says what came of it. Errors become results: the engine decides what they mean.
+    /// Performs an effect and returns its result. Errors become results too, and the engine decides what they mean.
     pub async fn perform(&mut self, step: &Step, effect: &Effect, looks: &mut Looks<'_>) -> EffectResult {
         self.logs.mark(self.world).await;
         if let Effect::Operate { member, operation: Operation::Start { .. } | Operation::StartJoining { .. } } = effect
@@ -201,7 +201,7 @@ impl<'a> Performer<'a> {
         (self.events)(Event::Notice { text: one_line(&text) });
     }
 
-    /// Tells how far a copy on a member's host is.
+    /// Returns a callback that reports the progress of a copy on a member's host.
     pub(super) fn copy_progress(
         &self,
         step: StepId,

@@ -20,8 +20,8 @@ use crate::units::{Bytes, MemberName, Version};
 
 use super::{Performer, done};
 
-/// When the digest of a binary that is about to be tried was looked at: one that was kept since an earlier run may be another
-/// by now, and is not run then.
+/// When the digest of a binary was verified before its preflight check. A binary from an earlier run may have changed
+/// since, and is not run if it has.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Checked {
     JustNow,
@@ -33,7 +33,7 @@ impl Performer<'_> {
         let Action::Stage { version, members, folder, programs } = &step.action else {
             return Err(ExecuteError::WrongStep { step: step.id });
         };
-        // Several members may live on one host: it is served once.
+        // Several members may share a host, which is staged only once.
         let mut hosts: BTreeMap<String, Vec<&MemberName>> = BTreeMap::new();
         for name in members {
             hosts.entry(self.world.member(name)?.host.label().to_owned()).or_default().push(name);
@@ -47,8 +47,8 @@ impl Performer<'_> {
             };
             let print = staged.iter().find(|program| program.path.ends_with("/etcd")).map(|etcd| etcd.print.clone());
             let prints: Vec<_> = names.iter().filter_map(|name| Some(((*name).clone(), print.clone()?))).collect();
-            // A host that has its release first need not wait for the others. What fails here is done again, and told,
-            // in its own step.
+            // A host that finishes first need not wait for the others. If the preflight check fails here, it is
+            // repeated and reported in its own step.
             let mut tried = Vec::new();
             for name in names.into_iter().filter(|_| tries_out) {
                 tried.extend(
@@ -122,7 +122,7 @@ impl Performer<'_> {
         };
         let tried = std::mem::take(&mut self.tried);
         let untried = members.iter().filter(|name| !tried.contains_key(*name));
-        let asked = ("the new binary's word on the options of members", PREFLIGHT_DEADLINE);
+        let asked = ("the new binary to check the members' options", PREFLIGHT_DEADLINE);
         let asked = Outstanding::new((self.events, step.id), asked, untried);
         let each = members.iter().map(async |name| match tried.get(name) {
             Some(outcome) => (name, Ok(outcome.clone())),
@@ -144,20 +144,20 @@ impl Performer<'_> {
                 }
                 PreflightOutcome::Rejected { code, complaint } => (
                     format!("{name}: etcd {version} would exit with {code}: {complaint}"),
-                    "take away, or correct, what the new version does not accept",
+                    "remove or correct the options that the new version does not accept",
                 ),
                 PreflightOutcome::WrongVersion { printed } => (
-                    format!("{name}: the staged binary says it is {printed}, not {version}"),
-                    "see what the archive holds that `release` in the spec names: its etcd is another version",
+                    format!("{name}: the staged binary reports version {printed}, not {version}"),
+                    "check the archive in the spec's `release` block: it contains another version of etcd",
                 ),
                 PreflightOutcome::NotRunnable { code, said } => (
-                    format!("{name}: the staged binary does not run there (status {code}): {said}"),
-                    "see why that binary does not run there: it is of another platform, lacks a library, or its file \
-                     system is mounted noexec",
+                    format!("{name}: the staged binary does not run on its host (status {code}): {said}"),
+                    "check whether the binary is for another platform, lacks a library, or is on a file system that \
+                     is mounted noexec",
                 ),
             };
             complaints.push(complaint);
-            todo.insert(format!("{fix} (no member was touched)"));
+            todo.insert(format!("{fix} (no member was changed)"));
         }
         if complaints.is_empty() {
             return Ok(done(Detail::Preflight { accepted }));
@@ -205,13 +205,14 @@ impl Performer<'_> {
     }
 }
 
-/// A server that is only asked for its version reads no variable: what it thinks of their values, it says of arguments.
+/// Converts environment options to flags. etcd does not read variables when it is run with `--version`, so their values
+/// are validated as flags.
 fn variables_as_arguments<'o>(
     options: &'o [OptionFact],
     version: &'o Version,
     knowledge: &'o Knowledge,
 ) -> impl Iterator<Item = String> + 'o {
-    // A variable that is no option (ETCD_OPTS, ETCD_VERSION) is passed over by the server, with a warning.
+    // etcd skips a variable that is not an option (ETCD_OPTS, ETCD_VERSION) with a warning.
     let is_read = |option: &&OptionFact| {
         option.effective && option.source == OptionSource::Environment && knowledge.has_flag(&option.name, version)
     };

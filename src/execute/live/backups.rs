@@ -132,7 +132,7 @@ fn restore_of<'w>(world: &'w World, wanted: &str) -> Result<&'w RestoreWorld, Ex
         .ok_or_else(|| ExecuteError::NoBackup { wanted: wanted.to_owned(), opened })
 }
 
-/// The first voting follower of the cluster to answer, other than the backup's source.
+/// Returns the first voting follower of the cluster that responds, other than the backup's source.
 async fn follower<'w>(world: &'w World, action: &BackupAction, cluster: ClusterId) -> Option<LiveMember<'w>> {
     if action.v3.is_none() || action.verify == Verify::Hash {
         return None;
@@ -168,7 +168,7 @@ fn local_release<'w>(world: &'w World, version: &Version, arch: &str) -> Result<
         .ok_or_else(|| ExecuteError::NoRelease { version: version.clone(), arch: arch.to_owned() })
 }
 
-/// Where a copy that runs under this version listens.
+/// Returns where a test restore listens with this version.
 fn listens_on(world: &World, version: &Version) -> TrialListens {
     if world.knowledge.features(version).has(Feature::UnixClientSockets) {
         TrialListens::UnixSocket

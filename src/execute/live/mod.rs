@@ -25,14 +25,14 @@ use crate::runtime::member_runtime;
 use crate::state::{JournalFile, Run, StateError};
 use crate::units::MemberName;
 
-/// Who runs this, for the journal.
+/// The user and host that execute the run, for the journal.
 #[derive(Debug, Clone)]
 pub struct Controller {
     pub who: String,
     pub host: String,
 }
 
-/// Performs a plan to its end, and says how it ended.
+/// Executes a plan and returns its outcome.
 pub async fn execute(
     plan: &Plan,
     world: &World,

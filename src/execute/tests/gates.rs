@@ -1,4 +1,4 @@
-//! Gates on made-up looks at three members: m1 and m3 follow, m2 leads.
+//! Tests gates on synthetic observations of three members, where m2 is the leader.
 
 use std::time::Duration;
 
@@ -104,7 +104,7 @@ fn a_member_is_not_stopped_while_another_is_unhealthy() {
     let mut look = look();
     change(&mut look, "m3", |facts| facts.unhealthy = Some("no leader".to_owned()));
     blames(&judged(Gate::AllHealthy { within: WITHIN }, &look), &["m3"]);
-    // Without m1 only m2 would serve: no quorum of three.
+    // Without m1, only m2 would be serving, which is not a quorum of three.
     blames(&judged(Gate::QuorumWithout { member: name("m1"), within: WITHIN }, &look), &["m1"]);
 }
 
@@ -138,7 +138,7 @@ fn a_learner_is_no_voter() {
     for member in ["m1", "m2", "m3"] {
         change(&mut look, member, |facts| facts.members[2].is_learner = true);
     }
-    // Two voters: without one of them the other is no quorum.
+    // With two voters, one alone is not a quorum.
     assert!(!judged(Gate::QuorumWithout { member: name("m1"), within: WITHIN }, &look).holds());
 }
 
@@ -153,7 +153,7 @@ fn two_leaders_or_none_are_not_one() {
     assert!(!judged(Gate::OneLeader { within: WITHIN }, &look).holds());
 }
 
-/// A member that finds no leader, while a quorum agrees on one, is the one that is not well: only so is it put back.
+/// A member that sees no leader while a quorum agrees on one must be the only culprit, or it would not be rolled back.
 #[test]
 fn who_sees_another_leader_than_a_quorum_is_to_blame() {
     let mut look = look();
@@ -189,20 +189,21 @@ fn way_back_of_m1(look: &Look) -> Option<String> {
     no_way_back(&action_on_m1(), look).map(|error| error.to_string())
 }
 
-/// A follower may be behind: where all others may run the new minor, only the leader knows that the old binary would stay up.
+/// A follower may lag. If all other members may run the new minor version, only the leader knows whether the old binary
+/// would keep running.
 #[test]
 fn there_is_a_way_back_only_while_the_cluster_version_is_known_to_be_the_old_one() {
     let mut look = look();
     silent(&mut look, "m1");
     assert_eq!(way_back_of_m1(&look), None);
-    // The leader is not seen; the other one runs the new minor, and tells the old cluster version.
+    // The leader is unreachable. The other member runs the new minor version and reports the old cluster version.
     silent(&mut look, "m2");
-    assert!(way_back_of_m1(&look).unwrap().contains("not known"));
-    // It runs the old minor: the cluster version cannot have moved.
+    assert!(way_back_of_m1(&look).unwrap().contains("cannot confirm"));
+    // It runs the old minor version, so the cluster version cannot have changed.
     change(&mut look, "m3", |facts| facts.server_version = Version::new(3, 1, 20));
     assert_eq!(way_back_of_m1(&look), None);
     change(&mut look, "m3", |facts| facts.cluster_version = Some(Version::new(3, 2, 0)));
-    assert!(way_back_of_m1(&look).unwrap().contains("has moved to 3.2"));
+    assert!(way_back_of_m1(&look).unwrap().contains("the cluster version is now 3.2"));
 }
 
 #[test]
@@ -217,7 +218,7 @@ fn an_alarm_is_the_fault_of_the_member_it_is_about() {
     assert_eq!(judgement.waiting, ["alarm NOSPACE on m3"]);
 }
 
-/// A backup of a full cluster holds its alarm, and etcd says of itself that it is not healthy for as long as there is one.
+/// A backup of a full cluster includes its alarm, and etcd reports itself unhealthy while an alarm is active.
 #[test]
 fn a_restored_cluster_may_be_full_and_nothing_else() {
     let with = |kind: &str| {
@@ -265,13 +266,13 @@ fn a_member_runs_a_version_when_it_says_so_and_its_process_is_that_binary() {
         within: WITHIN,
     };
     let mut look = look();
-    assert!(!judged(gate("3.2.32"), &look).holds(), "what its process runs was not seen");
+    assert!(!judged(gate("3.2.32"), &look).holds(), "its running binary has not been checked");
     look.running.insert(name("m1"), Sha256::of(b"another"));
     assert!(!judged(gate("3.2.32"), &look).holds());
     look.running.insert(name("m1"), sha256);
     assert!(judged(gate("3.2.32"), &look).holds());
     let another = judged(gate("3.1.20"), &look);
-    assert!(!another.holds() && another.hopeless, "no process becomes another version by waiting");
+    assert!(!another.holds() && another.hopeless, "waiting cannot change the version of a process");
 }
 
 #[test]
@@ -321,7 +322,7 @@ fn a_soak_counts_only_while_all_the_rest_holds() {
     assert!(!judge(&gates, &look, Duration::from_secs(10)).holds());
 }
 
-/// Three members of 3.7.1 in a cluster that was taken down to 3.6.
+/// Returns three 3.7.1 members in a cluster whose version was downgraded to 3.6.
 fn on_the_way_down() -> Look {
     let mut look = look();
     for member in ["m1", "m2", "m3"] {
@@ -342,7 +343,8 @@ fn the_storage_of_every_member_has_to_come_down() {
     assert!(judged(gate(), &look).holds());
     change(&mut look, "m3", |facts| facts.storage_version = Some(Version::new(3, 7, 0)));
     blames(&judged(gate(), &look), &["m3"]);
-    // A newer member that does not say is not taken for one that is down; an older one has no storage above it.
+    // A newer member that reports no storage version does not count as downgraded. An older member cannot have newer
+    // storage.
     change(&mut look, "m3", |facts| facts.storage_version = None);
     blames(&judged(gate(), &look), &["m3"]);
     change(&mut look, "m3", |facts| facts.server_version = Version::new(3, 6, 14));
@@ -354,7 +356,7 @@ fn the_storage_of_every_member_has_to_come_down() {
 #[test]
 fn a_cluster_version_that_is_kept_down_says_by_what() {
     let judgement = judged(Gate::ClusterVersion { minor: Minor::new(3, 7), within: WITHIN }, &on_the_way_down());
-    assert!(judgement.waiting[0].contains("told to go down to 3.6"), "{:?}", judgement.waiting);
+    assert!(judgement.waiting[0].contains("a downgrade to 3.6 is enabled"), "{:?}", judgement.waiting);
 }
 
 #[test]
@@ -365,12 +367,12 @@ fn a_newer_binary_can_always_be_put_back() {
     }
     let action = MemberAction { from: Version::new(3, 7, 1), to: Version::new(3, 6, 14), ..action_on_m1() };
     assert!(no_way_back(&action, &look).is_none());
-    // Who is counted as done already, when it is asked whether a member is the last.
+    // These members count as done when deciding whether a member is the last.
     change(&mut look, "m3", |facts| facts.server_version = Version::new(3, 6, 14));
     assert_eq!(look.others_at(&action).collect::<Vec<_>>(), [&name("m3")]);
 }
 
-/// m1 is to leave, and to join again with 3.1.
+/// Returns a replacement in which m1 leaves and rejoins with 3.1.
 fn readding_m1() -> Replacement {
     Replacement {
         format: REPLACEMENT_FORMAT,
@@ -393,18 +395,18 @@ fn readding_m1() -> Replacement {
 fn nobody_leaves_to_join_with_an_older_minor_unless_another_member_holds_the_version_back() {
     let (m1, note) = (name("m1"), readding_m1());
     let mut seen = look();
-    // Without m1 all that are left run 3.2.
+    // Without m1, all remaining members run 3.2.
     assert!(!is_held_back(&note, &m1, &seen));
-    // That m1 itself runs 3.1 helps nobody.
+    // It does not help that m1 itself runs 3.1.
     change(&mut seen, "m1", |facts| facts.server_version = Version::new(3, 1, 20));
     assert!(!is_held_back(&note, &m1, &seen));
     change(&mut seen, "m3", |facts| facts.server_version = Version::new(3, 1, 20));
     assert!(is_held_back(&note, &m1, &seen));
-    // One that does not answer is not known to.
+    // An unresponsive member is not known to run 3.1.
     let mut silent = seen.clone();
     silent.members.insert(name("m3"), Seen::Unknown { why: "no answer".to_owned() });
     assert!(!is_held_back(&note, &m1, &silent));
-    // It has moved already.
+    // The cluster version has already advanced.
     change(&mut seen, "m2", |facts| facts.cluster_version = Some(Version::new(3, 2, 0)));
     assert!(!is_held_back(&note, &m1, &seen));
 }
@@ -414,7 +416,7 @@ fn who_leads_the_others_is_asked_of_the_others_alone() {
     let mut seen = look();
     change(&mut seen, "m1", |facts| facts.leader = None);
     assert_eq!(seen.leader_of_others(&name("m1")), Some(&name("m2")));
-    // The one that led is the one that goes.
+    // The leader is the member that is leaving.
     assert_eq!(seen.leader_of_others(&name("m2")), None);
     change(&mut seen, "m3", |facts| facts.leader = None);
     assert_eq!(seen.leader_of_others(&name("m1")), None);

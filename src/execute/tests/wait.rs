@@ -1,4 +1,4 @@
-//! Each gate of a wait has its own bound.
+//! Tests that each gate of a wait has its own timeout.
 
 use std::time::Duration;
 
@@ -18,7 +18,7 @@ fn seconds(seconds: u64) -> Duration {
     Duration::from_secs(seconds)
 }
 
-/// A member that may take ten minutes to start, and eight seconds for everybody to be healthy then.
+/// Returns gates that allow a member ten minutes to start, and then eight seconds for all members to become healthy.
 fn gates() -> [Gate; 3] {
     [
         Gate::RunsVersion {
@@ -34,7 +34,7 @@ fn gates() -> [Gate; 3] {
 
 fn unmet(places: &[usize], culprit: &str) -> Judgement {
     Judgement {
-        waiting: vec![format!("{culprit} is not as it must be")],
+        waiting: vec![format!("{culprit} fails the gate")],
         culprits: [name(culprit)].into(),
         not_up: places.contains(&START),
         unmet: places.iter().copied().collect(),
@@ -56,12 +56,12 @@ fn another_member_that_dies_during_the_soak_is_waited_for_as_long_as_its_gate_sa
     assert!(!has_failed(&wait.take(soaking(), true, seconds(1))));
     assert_eq!(wait.bound(), seconds(6));
     assert!(!has_failed(&wait.take(unmet(&[HEALTHY], "m3"), true, seconds(2))));
-    assert_eq!(wait.bound(), seconds(10), "what is told is what is waited for");
+    assert_eq!(wait.bound(), seconds(10), "the reported timeout is the one that is enforced");
     assert!(!has_failed(&wait.take(unmet(&[HEALTHY], "m3"), true, seconds(10))));
     assert!(has_failed(&wait.take(unmet(&[HEALTHY], "m3"), true, seconds(11))));
 }
 
-/// A member whose connection flaps makes the others vote anew each time: between two of these everybody is healthy.
+/// A member with a flapping connection causes an election each time, and all members are healthy in between.
 #[test]
 fn elections_without_end_fail_the_soak_and_one_begins_it_anew() {
     let with_term = |term| Judgement { term: Some(RaftTerm(term)), ..soaking() };
@@ -73,9 +73,11 @@ fn elections_without_end_fail_the_soak_and_one_begins_it_anew() {
     for (at, term) in [(8, 9), (11, 10)] {
         assert!(!has_failed(&wait.take(with_term(term), true, seconds(at))));
     }
-    let Verdict::Failed(judgement) = wait.take(with_term(11), true, seconds(14)) else { panic!("it waits on") };
-    assert!(judgement.waiting[0].contains("again and again") && judgement.waiting[0].contains("11"), "{judgement:?}");
-    // The elections that come with a start are over before all are well.
+    let Verdict::Failed(judgement) = wait.take(with_term(11), true, seconds(14)) else {
+        panic!("the wait should have failed")
+    };
+    assert!(judgement.waiting[0].contains("keep electing") && judgement.waiting[0].contains("11"), "{judgement:?}");
+    // Elections that a start causes are over before all members are healthy.
     let mut wait = Wait::new(&gates(), seconds(0));
     for term in 1..20 {
         let starting = Judgement { term: Some(RaftTerm(term)), ..unmet(&[START, HEALTHY], "m1") };
@@ -90,7 +92,7 @@ fn while_the_member_in_hand_starts_only_its_start_is_timed() {
     for at in (0..600).step_by(10) {
         assert!(!has_failed(&wait.take(unmet(&[START, HEALTHY], "m1"), true, seconds(at))));
     }
-    // It is up, and the rest has its own time from then on.
+    // The member is up, and the other gates' timers start now.
     assert!(!has_failed(&wait.take(unmet(&[HEALTHY], "m1"), true, seconds(600))));
     assert!(!has_failed(&wait.take(unmet(&[HEALTHY], "m1"), true, seconds(608))));
     assert!(has_failed(&wait.take(unmet(&[HEALTHY], "m1"), true, seconds(609))));
@@ -110,14 +112,14 @@ fn what_was_seen_before_the_controller_stood_still_fails_no_wait() {
     let mut wait = Wait::new(&gates(), seconds(0));
     assert!(!has_failed(&wait.take(unmet(&[HEALTHY], "m1"), true, seconds(1))));
     wait.asks_health(seconds(2));
-    // The look began before, and has its answers after an hour.
+    // The observation started before the suspension, and finishes an hour later.
     assert!(!has_failed(&wait.take(unmet(&[HEALTHY], "m1"), true, seconds(3602))));
-    // The bound goes on where it stood: 8 s, of which 2 are over.
+    // The timer continues where it stopped, with 2 of its 8 s used.
     wait.asks_health(seconds(3603));
     assert!(!has_failed(&wait.take(unmet(&[HEALTHY], "m1"), true, seconds(3608))));
-    assert_eq!(wait.bound(), seconds(3609), "what is told is when it is over by the clock");
+    assert_eq!(wait.bound(), seconds(3609), "the reported timeout is in clock time");
     assert!(has_failed(&wait.take(unmet(&[HEALTHY], "m1"), true, seconds(3610))));
-    assert_eq!(wait.elapsed(seconds(3610)), seconds(3610), "and how long it has lasted");
+    assert_eq!(wait.elapsed(seconds(3610)), seconds(3610), "so is the elapsed time");
 }
 
 #[test]

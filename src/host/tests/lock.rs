@@ -1,4 +1,4 @@
-//! Locks on this machine and through a real sshd; and the script by itself under every shell at hand.
+//! Tests locks locally and through a real sshd, and the lock script under every installed shell.
 
 use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
@@ -26,7 +26,7 @@ async fn until<T>(what: &str, mut holds: impl AsyncFnMut() -> Option<T>) -> T {
         if let Some(value) = holds().await {
             return value;
         }
-        assert!(Instant::now() < deadline, "waited in vain: {what}");
+        assert!(Instant::now() < deadline, "timed out waiting until {what}");
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
 }
@@ -41,7 +41,7 @@ async fn assert_excludes(first: &Host, second: &Host) {
     assert!(matches!(&error, LockError::Taken { record, .. } if *record == mine.record), "{error:?}");
     held.check().await.unwrap();
     held.release().await;
-    assert!(!dir.path().join("store/m 1.lock").exists(), "nothing stays of a lock that was let go");
+    assert!(!dir.path().join("store/m 1.lock").exists(), "a released lock leaves no file");
     let held = second.lock(&theirs).await.unwrap();
     drop(held);
     let again = first.lock(&mine).await.unwrap();
@@ -82,16 +82,16 @@ async fn the_loss_of_a_lock_is_seen() {
     for host in [local().await, sshd.connect().await] {
         let dir = tempfile::tempdir().unwrap();
         let held = host.lock(&request(dir.path(), "alice")).await.unwrap();
-        // Whoever has the file open, and only that.
+        // Kill exactly the processes that have the file open.
         let path = dir.path().join("store/m 1.lock").display().to_string();
         let kill = "k=1; for fd in $(find /proc/[0-9]*/fd -lname \"$1\" 2>/dev/null); do \
                     pid=${fd#/proc/}; kill -9 \"${pid%%/*}\" && k=0; done; exit $k";
-        // Shells move their descriptors about; one may be looked for at its old place.
+        // Retry, because shells move their file descriptors and the search may miss one.
         let killed =
             async || host.run(&Command::new("sh", &["-c", kill, "sh", &path])).await.unwrap().success().then_some(());
         until("its holder is killed", killed).await;
         let why = until("the lock is known to be lost", async || held.check().await.err()).await;
-        assert!(why.contains("ended"), "{why}");
+        assert!(why.contains("exited"), "{why}");
         let next = host.lock(&request(dir.path(), "bob")).await.unwrap();
         next.check().await.unwrap();
     }
@@ -109,7 +109,7 @@ async fn when_the_connection_goes_its_locks_go() {
     }
     let other = sshd.connect().await;
     let next = until("the lock is free", async || other.lock(&request(dir.path(), "bob")).await.ok()).await;
-    until("its loss is seen", async || held.check().await.err()).await;
+    until("its loss is detected", async || held.check().await.err()).await;
     next.check().await.unwrap();
 }
 
@@ -132,7 +132,7 @@ async fn a_lock_that_cannot_be_says_why() {
     assert!(matches!(error, LockError::Host(HostError::Start { .. })), "{error}");
 }
 
-/// The script under one shell, fed as the room feeds it.
+/// The lock script under one shell, fed in the same way as by `Host::lock`.
 struct Scripted {
     child: Child,
     stdin: Option<ChildStdin>,
@@ -140,7 +140,7 @@ struct Scripted {
 }
 
 impl Scripted {
-    /// `None` where there is no such shell.
+    /// Returns `None` if the shell is not installed.
     fn start(shell: &[&str], script: &str, dir: &Path, record: &str, patience: &str) -> Option<Self> {
         let folder = dir.join("a/b").display().to_string();
         let mut child = Process::new(shell[0])
@@ -209,7 +209,7 @@ fn of_many_at_once_one_gets_it() {
     let without_flock = SCRIPT.replace("command -v flock", "command -v no-such-program");
     for script in [SCRIPT, &without_flock] {
         let dir = tempfile::tempdir().unwrap();
-        // A holder that is dead: all find it, and one may follow it.
+        // All contenders find a dead holder, and only one may replace it.
         let mut dead = Scripted::start(&["sh"], script, dir.path(), "dead", "60").unwrap();
         dead.child.kill().unwrap();
         dead.child.wait().unwrap();

@@ -1,4 +1,4 @@
-//! A real sshd of the test's own on loopback: own host key, own port, own known_hosts, no root needed.
+//! A dedicated real sshd on loopback for one test, with its own host key, port and known_hosts. It does not need root.
 
 use std::io::Read;
 use std::net::{TcpListener, TcpStream};
@@ -24,7 +24,7 @@ impl Sshd {
     /// Starts one, with `options` added to its configuration.
     pub(crate) fn start(options: &str) -> Self {
         assert!(Path::new(SSHD).exists(), "{SSHD} is not installed");
-        // As root, sshd wants its folder for privilege separation; packages make it at boot only.
+        // As root, sshd needs its privilege separation directory, which packages only create at boot.
         let _ = std::fs::create_dir_all("/run/sshd");
         let dir = tempfile::tempdir().unwrap();
         for key in ["host", "user", "stranger"] {
@@ -37,10 +37,10 @@ impl Sshd {
         }
         let at = |name: &str| dir.path().join(name).display().to_string();
         std::fs::copy(at("user.pub"), at("authorized_keys")).unwrap();
-        // Another test may take the port before sshd does: then it is tried again with another.
+        // Another test may take the port before sshd does, so retry with a different one.
         for _ in 0..5 {
             let port = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
-            // The account's own rc files are not what is tested, and may take long.
+            // Skip the account's own rc files, which are not under test and may be slow.
             let home = if options.contains("SetEnv") { String::new() } else { format!("SetEnv HOME={}", at("")) };
             let config = format!(
                 "{options}\n{home}\nPort {port}\nListenAddress 127.0.0.1\nHostKey {}\nAuthorizedKeysFile {}\nStrictModes no\n\
@@ -93,7 +93,7 @@ impl Sshd {
         Host::connect(&Connection::Ssh(ssh), &self.path("sockets")).await
     }
 
-    /// Ends every connection, on the host's side; sshd itself stays.
+    /// Kills every connection on the host's side, and leaves sshd running.
     pub(crate) fn end_sessions(&self) {
         let parent = self.process.id().to_string();
         let children = Command::new("ps").args(["-o", "pid=", "--ppid", &parent]).output().unwrap().stdout;
@@ -102,7 +102,7 @@ impl Sshd {
         }
     }
 
-    /// Processes of ssh masters whose sockets are below this fixture's folder.
+    /// Returns the PIDs of the ssh masters whose sockets are in this fixture's directory.
     pub(crate) fn masters(&self) -> Vec<u32> {
         let sockets = self.path("sockets").display().to_string();
         let mut found = Vec::new();

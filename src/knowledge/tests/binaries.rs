@@ -1,4 +1,4 @@
-//! Options by version are those of the programs themselves: each one is given to each real etcd's own flag parser.
+//! Checks the options of each version against the flag parser of the real etcd binary.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -8,8 +8,8 @@ use super::super::{FlagKind, FlagState};
 use super::knowledge;
 use crate::etcd::testing;
 
-/// `etcd ARGUMENTS --version` reads the arguments, and starts nothing (etcdmain/config.go, `parse`). What it refuses; warnings of
-/// options without effect may come before.
+/// Returns etcd's error for these arguments, if any. `etcd ARGUMENTS --version` parses the arguments without starting
+/// anything (etcdmain/config.go, `parse`). Warnings about ignored options may precede the error.
 fn complaint(etcd: &Path, arguments: &[String]) -> Option<String> {
     let output = Command::new(etcd).args(arguments).arg("--version").env_clear().stdin(Stdio::null()).output().unwrap();
     if output.status.success() {
@@ -25,7 +25,7 @@ fn is_unknown(complaint: &str) -> bool {
     complaint.contains("flag provided but not defined")
 }
 
-/// One that its type takes; etcd's own types take what they like.
+/// Returns an argument with a value of the right type. etcd's own types may still reject it.
 fn argument(name: &str, kind: FlagKind) -> String {
     let value = match kind {
         FlagKind::Bool => "true",
@@ -36,11 +36,12 @@ fn argument(name: &str, kind: FlagKind) -> String {
     format!("--{name}={value}")
 }
 
-/// Those that it says itself that it does not know; all others get past the parser.
+/// Returns the options that etcd reports as unknown. It recognizes all the others.
 fn unknown_of(etcd: &Path, mut arguments: Vec<String>) -> BTreeSet<String> {
     let mut unknown = BTreeSet::new();
     while let Some(complaint) = complaint(etcd, &arguments) {
-        // `flag provided but not defined: -x`, or `invalid value "x" for flag -x: …`: the last word with a dash names it.
+        // In `flag provided but not defined: -x` and `invalid value "x" for flag -x: …`, the last word that starts with
+        // a dash is the flag.
         let named = complaint.split([' ', ':']).rfind(|word| word.starts_with('-')).unwrap_or_default();
         let name = named.trim_start_matches('-').to_owned();
         let before = arguments.len();
@@ -53,7 +54,7 @@ fn unknown_of(etcd: &Path, mut arguments: Vec<String>) -> BTreeSet<String> {
     unknown
 }
 
-/// What its help names: lines such as `  --name 'default'`.
+/// Returns the options in etcd's help, from lines such as `  --name 'default'`.
 fn named_by_help(etcd: &Path) -> BTreeSet<String> {
     let output = Command::new(etcd).arg("--help").env_clear().stdin(Stdio::null()).output().unwrap();
     let text = [output.stderr, output.stdout].concat();
@@ -81,20 +82,28 @@ fn the_parser_agrees(text: &str) {
         }
     }
     assert!(accepted.len() > 30 && absent.len() > 20, "{} and {}", accepted.len(), absent.len());
-    assert_eq!(unknown_of(&etcd, accepted), BTreeSet::new(), "said to be options of {text}");
+    assert_eq!(
+        unknown_of(&etcd, accepted),
+        BTreeSet::new(),
+        "the data lists these as options of {text}, but it rejects them"
+    );
     let known_after_all: Vec<_> = absent
         .iter()
         .filter(|name| !complaint(&etcd, &[format!("--{name}=1")]).is_some_and(|complaint| is_unknown(&complaint)))
         .collect();
-    assert_eq!(known_after_all, Vec::<&String>::new(), "said to be no options of {text}");
-    // 3.7.1 describes two that it no longer knows.
+    assert_eq!(
+        known_after_all,
+        Vec::<&String>::new(),
+        "the data says that {text} lacks these options, but it accepts them"
+    );
+    // The help of 3.7.1 lists two options that it no longer accepts.
     let not_told: Vec<_> = named_by_help(&etcd)
         .into_iter()
         .filter(|name| !["h", "help", "version"].contains(&name.as_str()))
         .filter(|name| matches!(knowledge.flag_state(name, &version), FlagState::Absent { .. } | FlagState::Unknown))
         .filter(|name| !complaint(&etcd, &[format!("--{name}=1")]).is_some_and(|complaint| is_unknown(&complaint)))
         .collect();
-    assert_eq!(not_told, Vec::<String>::new(), "in the help of {text}, and not known here");
+    assert_eq!(not_told, Vec::<String>::new(), "these options are in the help of {text}, but not in the data");
 }
 
 macro_rules! the_parser_agrees {

@@ -1,4 +1,4 @@
-//! What `features.hcl` says that a version answers is what a real member of it answers.
+//! Checks the features in `features.hcl` against a real member of each version.
 
 use std::time::Duration;
 
@@ -11,10 +11,10 @@ use crate::etcd::EtcdError;
 use crate::etcd::testing::{RealMember, release};
 use crate::units::{MemberId, Revision};
 
-/// For a member to answer one request.
+/// The timeout for one request.
 const ANSWERS: Duration = Duration::from_secs(10);
 
-/// The status and body of what a path answers on the client port.
+/// Returns the status and body of a GET request to the client port.
 async fn get(port: u16, path: &str) -> (u16, String) {
     let asked = async {
         let mut stream = TcpStream::connect(("127.0.0.1", port)).await.unwrap();
@@ -24,12 +24,12 @@ async fn get(port: u16, path: &str) -> (u16, String) {
         stream.read_to_end(&mut answer).await.unwrap();
         String::from_utf8_lossy(&answer).into_owned()
     };
-    let answer = tokio::time::timeout(ANSWERS, asked).await.unwrap_or_else(|_| panic!("{path} does not answer"));
+    let answer = tokio::time::timeout(ANSWERS, asked).await.unwrap_or_else(|_| panic!("GET {path} timed out"));
     let status = answer.split(' ').nth(1).and_then(|status| status.parse().ok()).unwrap_or_default();
     (status, answer.split_once("\r\n\r\n").map(|(_, body)| body.to_owned()).unwrap_or_default())
 }
 
-/// An answer that does not come within its time is one of a call that waits for something.
+/// Returns whether the call is implemented. A timeout means that the call exists and is waiting for something.
 fn is_there<T>(answer: Result<T, EtcdError>) -> bool {
     let waits = matches!(answer, Err(EtcdError::Deadline { .. }));
     waits || !answer.is_err_and(|error| error.is_unsupported() || error.is_unreachable())
@@ -39,7 +39,7 @@ async fn calls_are_answered_as_written(text: &str) {
     let release = release(text);
     let (version, knowledge) = (version(text), knowledge());
     let features = knowledge.features(&version);
-    // Where the v2 API is off unless asked for, it is asked for: what belongs to it can only be seen so.
+    // Enable the v2 API if it is off by default, because its features cannot be observed otherwise.
     let can = features.has(Feature::V2Api) && !features.has(Feature::V2ApiByDefault);
     let with_v2: &[&str] = if can { &["--enable-v2=true"] } else { &[] };
     let member = RealMember::start(&release, with_v2).await;
@@ -57,11 +57,11 @@ async fn calls_are_answered_as_written(text: &str) {
         (Feature::HashKv, is_there(client.hash_kv(Revision(0)).await)),
         (Feature::MoveLeader, is_there(client.move_leader(MemberId(1)).await)),
     ];
-    // With enable-v2 3.5 does not answer these.
+    // 3.5 does not serve these with enable-v2.
     let plain = if can { Some(RealMember::start(&release, &[]).await) } else { None };
     let port = plain.as_ref().map_or(port, |member| member.place.client_port);
     seen.push((Feature::LivezReadyz, get(port, "/livez").await.0 == 200 && get(port, "/readyz").await.0 == 200));
-    // 3.5 has the call, and must not be sent it: that is what the feature is about.
+    // 3.5 has the RPC, but it must not be called there, which is what the feature records.
     if version.minor() != super::version("3.5.0").minor()
         && let Some(below) = knowledge.previous_minor(version.minor())
     {
@@ -70,7 +70,7 @@ async fn calls_are_answered_as_written(text: &str) {
     let wrong: Vec<String> = seen
         .into_iter()
         .filter(|(feature, is_there)| features.has(*feature) != *is_there)
-        .map(|(feature, is_there)| format!("{}: written {}, seen {is_there}", feature.name(), !is_there))
+        .map(|(feature, is_there)| format!("{}: the data says {}, observed {is_there}", feature.name(), !is_there))
         .collect();
     assert!(wrong.is_empty(), "{version}: {}", wrong.join("; "));
 }

@@ -1,4 +1,4 @@
-//! What a rule says of options' values is what the real binary does with them: as arguments, and in its config file.
+//! Checks the rules about option values against the real binary, both as flags and in a config file.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use crate::etcd::{Client, Health};
 
 const SERVES: Duration = Duration::from_secs(30);
 
-/// Settings that break the rule, where a value alone does.
+/// Returns an option and a value that violate the rule, if a single value can.
 fn broken_by(rule: &ConfigRule) -> Option<(&str, &str)> {
     match &rule.rule {
         ConfigRuleKind::ValueRefused { option, values, .. } => Some((option, values.first()?)),
@@ -23,7 +23,7 @@ fn broken_by(rule: &ConfigRule) -> Option<(&str, &str)> {
     }
 }
 
-/// Whether it comes to serve, or ends.
+/// Returns true if the member starts serving, and false if it exits.
 async fn serves(member: &mut RealMember, client: &Client) -> bool {
     let begun = std::time::Instant::now();
     while begun.elapsed() < SERVES {
@@ -34,7 +34,7 @@ async fn serves(member: &mut RealMember, client: &Client) -> bool {
             return true;
         }
     }
-    panic!("it neither serves nor ends");
+    panic!("the member neither serves nor exits");
 }
 
 async fn each_rule_is_as_written(text: &str) {
@@ -74,7 +74,7 @@ async fn each_rule_is_as_written(text: &str) {
             "{text} with {option}: {quoted} in its config file: {name}"
         );
     }
-    assert!(held > 1, "{held} rules of {text} were held against it");
+    assert!(held > 1, "only {held} rules of {text} were tested");
 }
 
 macro_rules! each_rule_is_as_written {

@@ -1,10 +1,10 @@
-//! Each kind of gap in the data is found, and the message says where it is.
+//! Checks that each kind of gap in the data is found, and that the message gives its location.
 
 use super::super::{Knowledge, KnowledgeError, ReleaseStanding};
 use super::version;
 use crate::units::Minor;
 
-/// Loads the built-in data with these files over it.
+/// Loads the built-in data, overlaid with these files.
 fn with(files: &[(&str, &str)]) -> Result<Knowledge, KnowledgeError> {
     let folder = tempfile::tempdir().unwrap();
     for (path, text) in files {
@@ -37,7 +37,7 @@ fn a_file_of_the_users_own_is_added() {
 
 #[test]
 fn a_rung_that_is_not_there() {
-    refused(&[("rungs/3.1-3.2.hcl", "")], &["rung \"3.1\" \"3.2\"", "the ladder has a gap"]);
+    refused(&[("rungs/3.1-3.2.hcl", "")], &["rung \"3.1\" \"3.2\"", "leaves a gap in the upgrade path"]);
 }
 
 #[test]
@@ -55,13 +55,13 @@ fn a_rung_without_its_rollback_rule() {
 fn a_fact_without_a_source() {
     refused(&[("mine.hcl", "note \"n\" {\n  what = \"x\"\n}\n")], &["mine.hcl: note \"n\": `sources` is missing"]);
     let odd = "note \"n\" {\n  what = \"x\"\n  sources = [\"somewhere\"]\n}\n";
-    refused(&[("mine.hcl", odd)], &["mine.hcl: note \"n\": `sources`", "is not a source"]);
+    refused(&[("mine.hcl", odd)], &["mine.hcl: note \"n\": `sources`", "is not a valid source"]);
 }
 
 #[test]
 fn a_name_that_is_taken() {
     let text = NOTE.replace("of-mine", "leader-last");
-    refused(&[("mine.hcl", &text)], &["the name \"leader-last\" is taken by mine.hcl"]);
+    refused(&[("mine.hcl", &text)], &["the name \"leader-last\" is already used by mine.hcl"]);
 }
 
 #[test]
@@ -84,7 +84,7 @@ fn a_range_that_is_inverted_or_names_no_minor() {
         )
     };
     refused(&[("mine.hcl", &log("3.4..3.2"))], &["mine.hcl: log \"l\"", "is inverted"]);
-    refused(&[("mine.hcl", &log("4.1+"))], &["names 4.1, which has no `minor` block"]);
+    refused(&[("mine.hcl", &log("4.1+"))], &["refers to 4.1, which has no `minor` block"]);
 }
 
 #[test]
@@ -93,19 +93,22 @@ fn a_minor_without_its_releases() {
     let from = releases.find("minor \"3.1\"").unwrap();
     let to = releases.find("minor \"3.2\"").unwrap();
     let text = format!("{}{}", &releases[..from], &releases[to..]);
-    refused(&[("releases.hcl", &text)], &["names 3.1, which has no `minor` block", "rung \"3.1\" \"3.2\""]);
+    refused(&[("releases.hcl", &text)], &["refers to 3.1, which has no `minor` block", "rung \"3.1\" \"3.2\""]);
 }
 
 #[test]
 fn a_defect_whose_cure_is_no_cure() {
     let text = built_in("releases.hcl").replace("use_instead = \"3.2.32\"", "use_instead = \"3.2.0\"");
-    refused(&[("releases.hcl", &text)], &["minor \"3.2\" > defect \"defect-3.2.0\"", "no good release of 3.2"]);
+    refused(
+        &[("releases.hcl", &text)],
+        &["minor \"3.2\" > defect \"defect-3.2.0\"", "not an unaffected release of 3.2"],
+    );
 }
 
 #[test]
 fn a_feature_that_the_code_asks_for_and_the_data_lacks() {
     let text = built_in("features.hcl").replace("feature \"hash-kv\"", "feature \"hash-kvx\"");
-    refused(&[("features.hcl", &text)], &["feature \"hash-kvx\": no feature of this name"]);
+    refused(&[("features.hcl", &text)], &["feature \"hash-kvx\": the code uses no feature with this name"]);
     let text = built_in("features.hcl");
     let (before, rest) = text.split_once("feature \"hash-kv\"").unwrap();
     let after = rest.split_once("\nfeature ").map_or("", |(_, after)| after);
@@ -115,8 +118,8 @@ fn a_feature_that_the_code_asks_for_and_the_data_lacks() {
 #[test]
 fn words_that_are_not_known() {
     let attribute = NOTE.replace("what", "colour = 1\n  what");
-    refused(&[("mine.hcl", &attribute)], &["note \"of-mine\": `colour` is not known here"]);
-    refused(&[("mine.hcl", "remark \"x\" {}")], &["mine.hcl: remark \"x\": a block `remark` is not known here"]);
+    refused(&[("mine.hcl", &attribute)], &["note \"of-mine\": unknown attribute `colour`"]);
+    refused(&[("mine.hcl", "remark \"x\" {}")], &["mine.hcl: remark \"x\": unknown block `remark`"]);
     let rule = built_in("config-rules.hcl").replace("\"url-hosts-are-ips\"", "\"url-hosts-are-nice\"");
     refused(&[("config-rules.hcl", &rule)], &["config_rule \"listen-urls-are-ips\"", "unknown variant"]);
     let parameter =
@@ -127,11 +130,11 @@ fn words_that_are_not_known() {
 #[test]
 fn references_that_lead_nowhere() {
     let rule = built_in("config-rules.hcl").replace("option  = \"logger\"", "option  = \"loger\"");
-    refused(&[("config-rules.hcl", &rule)], &["logger-not-capnslog", "names the option \"loger\""]);
+    refused(&[("config-rules.hcl", &rule)], &["logger-not-capnslog", "refers to the option \"loger\""]);
     let every = built_in("rungs/every.hcl").replace("= \"unsafe-no-fsync\"", "= \"unsafe-fsync\"");
-    refused(&[("rungs/every.hcl", &every)], &["fsync-is-on", "names the option \"unsafe-fsync\""]);
+    refused(&[("rungs/every.hcl", &every)], &["fsync-is-on", "refers to the option \"unsafe-fsync\""]);
     let change = built_in("rungs/3.1-3.2.hcl").replace("[\"snapshot-count\"]", "[\"snap-count\"]");
-    refused(&[("rungs/3.1-3.2.hcl", &change)], &["snapshot-count-100000", "names the option \"snap-count\""]);
+    refused(&[("rungs/3.1-3.2.hcl", &change)], &["snapshot-count-100000", "refers to the option \"snap-count\""]);
     let log = built_in("logs/trouble.hcl").replace("cause   = \"v2-only-data-3.2\"", "cause   = \"v2-only\"");
     refused(&[("logs/trouble.hcl", &log)], &["database-snapshot-missing", "no fact is named \"v2-only\""]);
 }
@@ -139,7 +142,7 @@ fn references_that_lead_nowhere() {
 #[test]
 fn a_way_down_that_is_named_and_not_described() {
     let text = built_in("rungs/3.1-3.2.hcl").replace("[\"rollback-points\"", "[\"downgrade-api\", \"rollback-points\"");
-    refused(&[("rungs/3.1-3.2.hcl", &text)], &["do not name the same way down"]);
+    refused(&[("rungs/3.1-3.2.hcl", &text)], &["specify different downgrade methods"]);
 }
 
 #[test]
@@ -155,7 +158,7 @@ fn all_problems_come_at_once() {
         error => panic!("{error}"),
     };
     assert_eq!(problems(&[("mine.hcl", "remark \"x\" {}"), ("other.hcl", "remark \"y\" {}")]), 2);
-    // Everything else names what such a file holds: that is told when the file can be read.
+    // Other files refer to this file's contents, but those references are checked only once it can be read.
     let wrong = built_in("releases.hcl").replacen("sources = [\"", "sources = [\"ticket OPS-1\", \"", 1);
     assert_eq!(problems(&[("releases.hcl", &wrong)]), 1);
 }
@@ -167,8 +170,8 @@ fn a_folder_that_is_not_there() {
     assert!(matches!(error, KnowledgeError::Folder { .. }));
 }
 
-/// What a quorate that has never heard of 3.8 knows is what this one knows without that file; whoever puts it into a folder of
-/// their own has all of it again.
+/// Without that file, quorate behaves like a release that does not know 3.8. Putting the file in a user's directory
+/// adds full support again.
 #[test]
 fn a_new_minor_is_a_file_of_data() {
     const FILE: &str = "rungs/3.7-3.8.hcl";
@@ -181,7 +184,7 @@ fn a_new_minor_is_a_file_of_data() {
     assert!(known.rung(last, alpha.minor()).is_some() && known.rung_down_from(alpha.minor()).is_some());
     assert!(matches!(known.standing(&alpha), ReleaseStanding::PreRelease { .. }));
 
-    // The day when it is out.
+    // Simulate the final release.
     let out = text.replace("\"3.8.0-alpha.0\"", "\"3.8.0\"").replace("\"pre-release\"", "\"supported\"");
     let known = with(&[(FILE, &out)]).unwrap();
     assert_eq!(known.standing(&version("3.8.0")), ReleaseStanding::Latest);

@@ -1,4 +1,4 @@
-//! What a rung says of its old binary after completion is what the real one does on the data of the new one.
+//! Checks that the real old binary, started on the new version's data, behaves as the rung's rollback rule says.
 
 use std::time::Duration;
 
@@ -32,7 +32,7 @@ async fn the_old_binary_does_as_written(from: &str, to: &str) {
             let (code, log) = member.ended(ENDS).await.unwrap_or_else(|| panic!("{from} still runs on data of {to}"));
             assert_eq!(code, Some(*exit_code), "exit code of {from} on data of {to}; its log: {log}");
             let message = regex::Regex::new(message).unwrap();
-            assert!(message.is_match(&log), "no line of {from} is like {message}: {log}");
+            assert!(message.is_match(&log), "no log line of {from} matches {message}: {log}");
         }
     }
 }

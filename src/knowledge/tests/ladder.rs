@@ -1,4 +1,4 @@
-//! The ladder, and what the planner asks of it.
+//! Tests the rungs and the queries that the planner makes.
 
 use std::time::Duration;
 
@@ -94,7 +94,11 @@ fn releases_stand_as_they_do() {
     for minor in knowledge.minors() {
         let line = knowledge.line(*minor).unwrap();
         if line.support != Support::PreRelease {
-            assert_eq!(knowledge.standing(&line.latest), ReleaseStanding::Latest, "no climb leads to a bad patch");
+            assert_eq!(
+                knowledge.standing(&line.latest),
+                ReleaseStanding::Latest,
+                "a multi-version upgrade must not use a bad patch release"
+            );
         }
     }
 }
@@ -125,7 +129,7 @@ fn an_entry_is_written_only_where_every_version_in_the_cluster_applies_it() {
     {
         assert!(apply(V2, server, cluster), "{server} {cluster:?}");
     }
-    // 3.6 may be beside it.
+    // The cluster may contain a 3.6 member.
     for (server, cluster) in [("3.5.33", Some("3.5.0")), ("3.5.33", None), ("3.6.14", Some("3.5.0")), ("3.6.14", None)]
     {
         assert!(!apply(V2, server, cluster), "{server} {cluster:?}");
@@ -167,9 +171,9 @@ fn what_was_saved_can_be_restored_to_where_it_came_from() {
     assert_eq!(means(KeySpace::V3, "3.6.14", "3.5.33"), None);
     assert_eq!(means(KeySpace::V3, "3.7.1", "3.6.14"), None);
     assert_eq!(means(KeySpace::V2, "2.1.1", "2.2.5"), Some(RestoreMeans::ForceNewCluster));
-    assert_eq!(means(KeySpace::V2, "2.2.5", "2.1.1"), None, "the cluster version is in it");
+    assert_eq!(means(KeySpace::V2, "2.2.5", "2.1.1"), None, "the backup contains the cluster version");
     assert_eq!(means(KeySpace::V2, "3.2.32", "3.3.27"), None);
-    // Whatever is backed up can be restored.
+    // Every backup can be restored.
     for minor in knowledge.minors() {
         let latest = knowledge.latest(*minor).unwrap();
         for rule in knowledge.backup_rules(latest).filter(|_| *minor > Minor::new(2, 0)) {

@@ -1,4 +1,5 @@
-//! Lines that real members wrote are told apart: ordinary rolls are quiet, known troubles are named.
+//! Classifies log lines from real members. Normal rolling upgrades produce no warnings, and known problems are
+//! identified.
 
 use std::collections::BTreeSet;
 
@@ -38,7 +39,7 @@ fn an_ordinary_roll_shows_nothing_unexpected() {
     }
 }
 
-/// Of clients that were at work while members were stopped, and of options that clusters have for years.
+/// These lines come from clients that were active while members were stopped, and from long-standing options.
 #[test]
 fn what_planned_stops_and_old_options_bring_is_expected() {
     let knowledge = knowledge();

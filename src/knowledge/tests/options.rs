@@ -1,4 +1,4 @@
-//! Options by version are those of etcd's own sources.
+//! Checks the options of each version against a table generated from etcd's source code.
 
 use std::collections::BTreeSet;
 
@@ -6,7 +6,7 @@ use super::super::{ConfigRuleKind, FlagState, Knowledge, OptionChangeKind, Repla
 use super::{knowledge, version};
 use crate::units::{Minor, Version};
 
-/// One line of `testdata/flags.txt` for one minor: `P@3.3.23=300`.
+/// The entry of one `testdata/flags.txt` line for one minor version, such as `P@3.3.23=300`.
 struct Cell {
     state: char,
     since: Option<Version>,
@@ -25,7 +25,7 @@ fn cell(text: &str) -> Cell {
     Cell { state: state.chars().next().unwrap(), since, default }
 }
 
-/// The minors of a run: `3.3`, `3.4..3.8`.
+/// Returns the minor versions in a range such as `3.3` or `3.4..3.8`.
 fn minors(run: &str, all: &[Minor]) -> Vec<Minor> {
     let (first, last) = run.split_once("..").unwrap_or((run, run));
     let (first, last): (Minor, Minor) = (first.parse().unwrap(), last.parse().unwrap());
@@ -111,7 +111,11 @@ fn every_option_that_goes_has_a_word_about_it() {
             knowledge.option_changes(from, to).iter().filter(|change| change.change == OptionChangeKind::Removed)
         {
             let flag = knowledge.flag(change.flag).unwrap();
-            assert!(flag.replacement.is_some() || flag.advice.is_some(), "{} goes with {to}", flag.name);
+            assert!(
+                flag.replacement.is_some() || flag.advice.is_some(),
+                "{} is removed in {to} without a replacement or advice",
+                flag.name
+            );
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The data directory of a member, and what lies beside it.
+//! A member's data directory, and the files next to it.
 
 use std::collections::BTreeSet;
 
@@ -7,96 +7,101 @@ use serde::{Deserialize, Serialize};
 use super::{Device, Room};
 use crate::units::{Bytes, ClusterId, MemberId, MemberName, Minor, RaftIndex, Version, is_below};
 
-/// In the place of a file system's name where its room could not be seen.
+/// The placeholder for a file system's type if its free space could not be observed.
 pub const UNKNOWN_FILE_SYSTEM: &str = "unknown";
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DataDirFacts {
     pub path: String,
-    /// There is a `member` folder in it: etcd has run here.
+    /// It contains a `member` directory, so etcd has run here.
     pub has_member: bool,
     pub owner: String,
     pub mode: String,
-    /// Of everything below it.
+    /// The total size of the directory.
     pub size: Bytes,
-    /// `member/snap/db`.
+    /// The size of `member/snap/db`.
     pub db_size: Option<Bytes>,
-    /// Newest `member/snap/*.snap`: its size, by which the guides estimate v2 data, and its raft index.
+    /// The newest `member/snap/*.snap`: its size, from which etcd's upgrade guides estimate v2 data, and its raft
+    /// index.
     pub newest_snap: Option<SnapFile>,
-    /// Paths of the v2 API with hidden names (they begin with `_`), by that snapshot or by the begin of the log: no listing shows
-    /// them. They may be gone by now.
+    /// v2 paths with hidden names (starting with `_`), which no listing shows. They come from that snapshot or from the
+    /// start of the WAL, and may have been deleted since.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub v2_hidden: Vec<String>,
-    /// Users' own content of the v2 store, where the member does not serve the API that would show it. Looked for only where the
-    /// declared version does not bear it.
+    /// User data in the v2 store of a member that does not serve the v2 API. Only checked if the declared version does
+    /// not allow such data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub v2_left: Option<V2Left>,
     /// The v2 entries in the WAL after the newest raft snapshot. `None` if the WAL was not read, or not completely.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub wal_v2_entries: Option<V2Entries>,
-    /// What is in the files of its log, where there is no such snapshot: all v2 data is there then. Of a file whose
-    /// room is only reserved (3.x) nothing is known, and it does not count.
+    /// The size of the WAL files if there is no raft snapshot, in which case they hold all v2 data. Preallocated files
+    /// (3.x) are not counted, because their used size is unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub log_size: Option<Bytes>,
-    /// The cluster version where the log begins that a start goes through: at that snapshot, or at the first entry of all.
+    /// The cluster version at the start of the log that a restart replays: at the newest snapshot, or at the very first
+    /// entry.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub log_begins: Option<Minor>,
-    /// The cluster version that was decided last, by its log. Read only where the member does not run; versions that write it
-    /// otherwise than as a key of the v2 store do not tell.
+    /// The last cluster version in the WAL. Only read if the member is not running, and only for versions that write it
+    /// as a key of the v2 store.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub log_ends: Option<Minor>,
-    /// There is data, and no log: a start would begin one, and with it a new cluster.
+    /// There is data but no WAL. A start would create a new WAL, and with it a new cluster.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub lacks_log: bool,
-    /// A WAL directory of its own (`--wal-dir`), and its size.
+    /// The dedicated WAL directory (`--wal-dir`). Its size is `wal_size`.
     pub wal_dir: Option<String>,
     pub wal_size: Option<Bytes>,
-    /// Where a copy of that WAL directory goes: beside it, which may be on another file system than the data.
+    /// Free space next to the WAL directory, where its copy goes. This may be a different file system from the data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub wal_room: Option<Room>,
     pub free: Bytes,
     pub device: Option<Device>,
-    /// Where copies go, in the folder that it is in: told where that is on another file system.
+    /// Free space in the parent directory, where copies go. Only reported if that is on another file system.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub beside: Option<Room>,
     pub file_system: String,
-    /// Rollback points of earlier runs beside it, the newest first.
+    /// Rollback points of earlier runs next to the directory, newest first.
     pub rollback_points: Vec<RollbackPointFacts>,
-    /// The note that quorate puts there before it replaces the data of a whole cluster, and removes at the end: its text,
-    /// as it was read.
+    /// The raw text of the marker file that quorate writes before it replaces the data of a whole cluster, and removes
+    /// afterwards.
     pub replacing: Option<String>,
-    /// The member was started since that note was written: what it holds may have been acknowledged.
+    /// The member was started after that marker file was written, so it may hold acknowledged writes.
     #[serde(default)]
     pub ran_since: bool,
-    /// There is that note, and the data lacks the mark of what a replacement puts in place.
+    /// That marker file exists, but the data is not marked as replacement data.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub not_put_in_place: bool,
-    /// A disk is mounted right there: what lies beside the directory is on another one, and is seen without it.
+    /// The directory is a mount point. Files next to it are on another file system, and are visible even if the disk is
+    /// not mounted.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_mount_point: bool,
-    /// Runs that have moved data aside here, to put other data in its place.
+    /// Runs that have moved data aside here in order to replace it.
     #[serde(default)]
     pub set_aside: Vec<String>,
-    /// Runs whose data still lies here ready to be put in place.
+    /// Runs whose data is still staged here, ready to be moved into place.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub laid_ready: Vec<String>,
-    /// The place of a disk that is to hold it by /etc/fstab, and is not mounted. Looked for only where there is no data.
+    /// The mount point of a disk that should hold the directory according to /etc/fstab, but is not mounted. Only
+    /// checked if there is no data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unmounted: Option<String>,
-    /// Its log holds what is written only where there is a leader: the cluster may hold what was acknowledged. Read only where the
-    /// member does not run.
+    /// The WAL has entries that are only written under a leader, so the cluster may hold acknowledged writes. Only read
+    /// if the member is not running.
     #[serde(default)]
     pub has_served: bool,
-    /// Of the member that began its log. Read only where the member does not run; else etcd says it.
+    /// The ID of the member that created the WAL. Only read if the member is not running; otherwise etcd reports it.
     #[serde(default)]
     pub member_id: Option<MemberId>,
-    /// Of the cluster that its log was begun in. Read only where the member does not run; else etcd says it.
+    /// The ID of the cluster in which the WAL was created. Only read if the member is not running; otherwise etcd
+    /// reports it.
     #[serde(default)]
     pub cluster_id: Option<ClusterId>,
 }
 
 impl DataDirFacts {
-    /// The WAL directory, where it is not part of the data directory.
+    /// Returns the WAL directory, if it is outside the data directory.
     pub fn outer_wal_dir(&self) -> Option<&String> {
         self.wal_dir.as_ref().filter(|wal| !is_below(wal, &self.path))
     }
@@ -107,39 +112,39 @@ impl DataDirFacts {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct RollbackPointFacts {
     pub path: String,
-    /// Its copy of a WAL directory outside the data directory.
+    /// The copy of the WAL directory, if that is outside the data directory.
     pub wal_path: Option<String>,
-    /// What the note beside it says.
+    /// The member, according to the marker file next to the copy.
     pub member: MemberName,
     pub run: String,
-    /// That the member ran up to then.
+    /// The version that the member ran until then.
     pub version: Version,
-    /// RFC 3339, UTC.
+    /// When the copy was taken, as RFC 3339 in UTC.
     pub taken_at: String,
-    /// How far the member was when last seen before it was stopped.
+    /// The member's last observed raft index before it was stopped.
     pub raft_index: Option<RaftIndex>,
-    /// Of the cluster that the member was of: after a restore it is of another one.
+    /// The cluster that the member belonged to. A restore changes this ID.
     pub cluster_id: Option<ClusterId>,
     pub member_id: Option<MemberId>,
-    /// Ids of all members of the cluster when it was taken. Empty where that is not known.
+    /// The IDs of all cluster members when the copy was taken. Empty if unknown.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub listed: BTreeSet<MemberId>,
-    /// Where its peers reached the member then. Empty where that is not known.
+    /// The member's peer URLs at that time. Empty if unknown.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub peer_urls: Vec<String>,
-    /// The run that went back to before it was taken: what it is of is no part of the cluster's history any more.
+    /// The run that rolled back to an earlier state, so that this copy is no longer part of the cluster's history.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub given_up: Option<String>,
-    /// A file in it was written to after it was taken: somebody ran on it.
+    /// A file in the copy was modified after it was taken, which means that an etcd ran on it.
     pub changed_since: bool,
-    /// Files of log and snapshots in it, and in its copy of a WAL directory.
+    /// The number of WAL and snapshot files in the copy, including its copy of a WAL directory.
     pub files: u64,
-    /// The same when it was taken.
+    /// The number of those files when the copy was taken.
     pub files_then: Option<u64>,
 }
 
 impl RollbackPointFacts {
-    /// Nothing was taken out of it, as far as that is known. A member without its log would begin a new cluster.
+    /// Whether no files are known to be missing from the copy. A member without its WAL would start a new cluster.
     pub fn is_whole(&self) -> bool {
         self.files_then.is_none_or(|then| then == self.files)
     }
@@ -149,17 +154,17 @@ impl RollbackPointFacts {
 pub struct SnapFile {
     pub size: Bytes,
     pub index: RaftIndex,
-    /// It holds keys of the v2 API, which may have been deleted since.
+    /// The snapshot contains v2 keys, which may have been deleted since.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub v2_keys: bool,
 }
 
-/// Keys, users, roles and empty directories of the v2 API, by the newest raft snapshot and the log after it. One that expires is
-/// not counted.
+/// The v2 keys, users, roles and empty directories in the newest raft snapshot and the WAL after it. Keys with a TTL
+/// are not counted.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct V2Left {
     pub keys: u64,
-    /// The first of them, as they are named to people.
+    /// The first few of them, formatted for display.
     pub first: Vec<String>,
 }
 

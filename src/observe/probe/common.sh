@@ -1,27 +1,33 @@
 #!/bin/sh
-# The probe: one look at a host. Constant text; everything that varies comes as arguments.
+# The probe: one observation of a host. The script is constant, and everything that varies is an argument.
 #
-#   sh -s -- NONCE MODE NAME OBJECT DIR STORE LOOK...
+#   sh -s -- NONCE MODE NAME OBJECT DIR STORE ITEM...
 #
-#   NONCE   marks begin and end of the answer, so that banners and echoing rc files around it do no harm
-#   MODE    systemd: NAME is a unit, OBJECT its D-Bus path
-#           process: NAME is a member, DIR the folder of the process runtime
-#           look:    only the LOOK arguments are answered; NAME, OBJECT and DIR are the account, group and further
-#                    groups that the member runs as, - where it is the account that looks
-#   STORE   where staged releases are: STORE/VERSION/etcd
-#   LOOK    data=PATH  binary=PATH  config=PATH  cert=PATH  key=PATH  secret=PATH  env=PATH; or a file by its print,
-#           whose digest or version is known and not taken again: digest-of=PRINT  version-of=PRINT; or what whoever changes
-#           this member holds (host/lock.sh): lock=PATH
+#   NONCE   delimits the response, so that banners and output from rc files are ignored
+#   MODE    systemd: NAME is a unit and OBJECT is its D-Bus path
+#           process: NAME is a member and DIR is the directory of the process runtime
+#           look:    inspects only the ITEM arguments; NAME, OBJECT and DIR are the member's account, group and
+#                    supplementary groups, or - for those of the probing account
+#   STORE   the directory of staged releases: STORE/VERSION/etcd
+#   ITEM    data=PATH  binary=PATH  config=PATH  cert=PATH  key=PATH  secret=PATH  env=PATH
+#           digest-of=PRINT  version-of=PRINT: the fingerprint of a file whose digest or version is already known
+#           lock=PATH: the lock that a run holds while it changes this member (host/lock.sh)
 #
-# The answer is lines that start with @, a key and words. Lines that follow one belong to it: text where they start with
-# >, else base64. It changes nothing on the host. Of environments it tells ETCD_* variables and those that the
-# unit puts on the command line, and a file of nothing else whole; of units, those that hold no secret; of certificate files, certificates; private keys only where `secret` asks for them.
+# The response is a series of records. Each starts with a line of @, a key and words. The lines after it are its body:
+# text if they start with >, otherwise base64.
+#
+# The probe changes nothing on the host, and limits what it reports:
+# - environments: ETCD_* variables and those that the unit puts on the command line, and a whole file only if it has no
+#   others
+# - units: only those that contain no secret
+# - certificate files: only the certificates
+# - private keys: only when `secret` requests them
 
 most=262144
 nl='
 '
 
-# A key and words on one line; a value that would break the line is left out.
+# Prints a key and its words on one line. Drops the record if a value contains a line break.
 tell() {
     IFS=' '
     line_of_words=$*
@@ -32,7 +38,7 @@ tell() {
     esac
 }
 
-# seen LIST VALUE: whether VALUE is a line of LIST.
+# Succeeds if VALUE is a line of LIST. Arguments: LIST VALUE.
 seen() {
     case $nl$1 in
         *"$nl$2$nl"*) return 0 ;;
@@ -40,7 +46,7 @@ seen() {
     esac
 }
 
-# absolute PATH BASE: sets $path; fails where it cannot be known here.
+# absolute PATH BASE: sets $path to the absolute path, or fails if it cannot be determined here.
 absolute() {
     path=${1%/}
     case $path in
@@ -53,7 +59,7 @@ absolute() {
     esac
 }
 
-# want KIND PATH: remembers something to look at, once, a bounded number of times.
+# want KIND PATH: queues a path for inspection. Skips duplicates and limits the queue length.
 want() {
     [ "$wanted_count" -lt 64 ] || return 0
     if ! seen "$wanted" "$1=$2"; then
@@ -62,7 +68,7 @@ want() {
     fi
 }
 
-# consider OPTION VALUE BASE: an option of the member that names a path.
+# consider OPTION VALUE BASE: queues the path that a member's option names.
 consider() {
     case $1 in
         data-dir | wal-dir) absolute "$2" "$3" && want data "$path" ;;
@@ -75,7 +81,7 @@ consider() {
     return 0
 }
 
-# consider_words BASE: options among the lines of $words, as a command line has them.
+# consider_words BASE: finds path options in $words, which has one command-line word per line.
 consider_words() {
     pending=
     for word in $words; do
@@ -98,7 +104,7 @@ consider_words() {
     done
 }
 
-# consider_variables BASE: options among the lines of $words, as an environment has them.
+# consider_variables BASE: finds path options in $words, which has one environment variable per line.
 consider_variables() {
     for word in $words; do
         word=${word#\"}
@@ -115,7 +121,7 @@ consider_variables() {
     done
 }
 
-# consider_config FILE BASE: options in a config file, where they stand plainly on a line of their own.
+# consider_config FILE BASE: finds path options in a config file, if each is a plain value on its own line.
 consider_config() {
     words=$(head -c "$most" "$1" 2>/dev/null | grep -aE '^[[:space:]]*"?(data-dir|wal-dir|[a-z-]*-file)"?[[:space:]]*:' | head -n 32 | tr -d "\"' \t\r")
     for word in $words; do
@@ -123,7 +129,7 @@ consider_config() {
     done
 }
 
-# Variables of a file or list, one a line, without those that are nobody's business: $1 holds further names.
+# Filters variables, one per line, down to those of etcd and the extra names in $1. Drops passwords and secrets.
 ours() {
     grep -aE "^(ETCD_[A-Za-z0-9_]*$1)=" | grep -aviE '^[^=]*(PASSWORD|SECRET)[^=]*='
 }
@@ -181,7 +187,7 @@ assignments() { # FILE
         END { if (state != "" && state != "key" && state != "comment") finish() }'
 }
 
-# only_ours FILE: whether an environment file holds comments and variables of etcd and Go alone, and no secret.
+# Succeeds if the environment file FILE contains only comments and etcd or Go variables, and no secret.
 only_ours() {
     ! grep -aqiE 'password|secret' "$1" 2>/dev/null &&
         ! grep -aqvE "^[[:space:]]*([#;].*|(ETCD[A-Z]*_[A-Za-z0-9_]*|GO[A-Z]+$names)[[:space:]]*=.*)?\$" "$1" 2>/dev/null
@@ -192,14 +198,14 @@ encode() {
     base64
 }
 
-# Text without zero bytes, whose empty lines do not matter: costs no process.
+# Prints a text record without starting a process. The text must have no zero bytes, and its empty lines are dropped.
 tell_text() { # KEY TEXT
     printf '@%s\n' "$1"
     # shellcheck disable=SC2086 # a line each, split on purpose
     [ -z "$2" ] || printf '>%s\n' $2
 }
 
-# The words of $1, which are separated by spaces, as lines of $words.
+# Splits $1 at spaces and sets $words to one word per line.
 split() {
     words=
     IFS=' '

@@ -1,6 +1,6 @@
 # Reports data directories, their disks and their rollback points.
 
-# The nearest folder above that exists: for the free space of what is not there yet.
+# Sets $near to the nearest existing ancestor, to measure the free space for a path that does not exist yet.
 nearest() {
     near=$1
     while [ ! -e "$near" ]; do
@@ -9,13 +9,13 @@ nearest() {
     done
 }
 
-tell_space() { # PATH DEVICE, which is empty where it is not known; and by which key
+tell_space() { # PATH DEVICE [KEY]; DEVICE is empty if unknown
     near=$1 device=$2
     if [ -z "$device" ]; then
         nearest "$1"
         device=$(stat -L -c '%d' "$near" 2>/dev/null)
     fi
-    # One file system is asked once.
+    # Query each file system only once.
     case $nl$spaces in
         *"$nl$device:"*)
             space=${spaces#*"$nl$device:"}
@@ -30,12 +30,13 @@ tell_space() { # PATH DEVICE, which is empty where it is not known; and by which
     tell "${3:-space}" "$space $device"
 }
 
-# Rollback points beside a data directory, and the note that lies there while data is replaced.
+# Reports the rollback points next to a data directory, and the marker file that exists while its data is being
+# replaced.
 tell_points() {
     if [ -f "$1.quorate-replacing" ]; then
         head -c "$most" "$1.quorate-replacing" 2>/dev/null | encode replacing
         [ -e "$1/member/quorate-put-in-place" ] || tell not-put-in-place
-        # Whoever was started since has written to its log, or to its database.
+        # A member that was started since then has written to its WAL or its database.
         set +f
         for part in "$1"/*.wal "$1"/*/*.wal "$1"/member/wal/* "$1"/member/snap/*; do
             # shellcheck disable=SC3013
@@ -62,14 +63,14 @@ tell_points() {
     done
     set -f
     count=0 notes=
-    # The newest first, by their names.
+    # Newest first, by name.
     for file in $points; do
         count=$((count + 1))
         [ "$count" -le 16 ] || break
         notes=$notes$file.json$nl
     done
     [ -n "$notes" ] || return 0
-    # A note is one short line, which the shell reads by itself: there may be many of them.
+    # Each marker file is one short line. There may be many, so the shell reads them without starting a process.
     # shellcheck disable=SC2086 # a list of lines, split on purpose
     sizes=$(stat -L -c '%s %n' $notes 2>/dev/null)
     for file in $notes; do
@@ -81,7 +82,7 @@ tell_points() {
             [ -f "$part" ] || continue
             files=$((files + 1))
             [ -z "$changed" ] || continue
-            # Somebody ran on it: it is no copy of that moment any more. Each shell that a host may have knows -nt.
+            # A member has run on this copy, so it no longer matches that point in time. Every supported shell has -nt.
             # shellcheck disable=SC3013
             if [ "$part" -nt "$note" ]; then changed=yes; fi
         done
@@ -98,8 +99,9 @@ tell_points() {
     done
 }
 
-# Whose log it is: a member that runs says so itself. And whether its cluster has ever served: who is to be a member stands in the
-# log from the start, with peer URLs in JSON; client URLs only since there was a leader.
+# Reports the head of the WAL, which identifies its member when that member is not running, and whether the cluster has
+# ever served. The WAL lists the initial members with their peer URLs in JSON from the start, but has client URLs only
+# once there was a leader.
 tell_log_head() {
     set +f
     log='' logs=0
@@ -111,8 +113,8 @@ tell_log_head() {
     set -f
     [ -n "$log" ] || return 0
     head -c 512 "$log" 2>/dev/null | encode log-head
-    # The cluster version that was decided last, where the version that wrote it says it in the words of the v2 store. A log is
-    # mostly zeros that were reserved: taken for ends of lines (-z) they cost a tenth of the time.
+    # The latest cluster version, if the etcd that wrote it recorded it as a v2 store request. A WAL is mostly
+    # preallocated zeros, and treating them as line ends (-z) is ten times faster.
     set +f
     ends=$(LC_ALL=C grep -ahozE '/0/version".[0-9]+[.][0-9]+' "$1"/*.wal "$1"/member/wal/*.wal 2>/dev/null | tr '\0' '\n' | tail -n 1)
     set -f
@@ -123,18 +125,18 @@ tell_log_head() {
     fi
 }
 
-# What users put into the v2 store under a name that begins with _ is in no listing: $1 holds such paths, a line each.
+# Reports v2 keys whose names start with _, which no listing shows. $1 has one such path per line.
 tell_hidden() {
     for line in $1; do tell v2-hidden "${line#*/1}"; done
 }
 
-# Which words of what kind are in the log on standard input, each once, in their order.
+# Prints the distinct matches in the WAL on standard input, in order.
 words_of_log() { # EXPRESSION
     grep -aozE "$1" | tr '\0' '\n' | awk '!seen[$0]++ { print; if (++count == 65) exit }'
 }
 
-# The first cluster version stands near the beginning of the first file. 3.x reserves that file: most of it has never been written,
-# and to read that takes longer than all else of a look.
+# The first cluster version is near the start of the first WAL file. etcd 3.x preallocates that file, and reading its
+# unwritten part would take longer than the rest of the probe.
 tell_first_log() { # FILE
     hidden='(PUT|POST).{2,3}/1/([^"/]+/)*_[^"/]+' begins='' words=''
     for line in $(head -c 1048576 "$1" 2>/dev/null | words_of_log "/0/version\".[0-9]+[.][0-9]+|$hidden"); do
@@ -149,7 +151,7 @@ tell_first_log() { # FILE
     tell_hidden "$words"
 }
 
-# The place of a disk that is to hold this folder, by /etc/fstab, and is not mounted: what it holds is not seen.
+# Reports a mount point that /etc/fstab lists for this directory but that is not mounted, so its data is not visible.
 tell_unmounted() { # PATH
     place=$(FOLDER=$1/ awk 'NR == FNR { mounted[$5]; next }
         $2 ~ /^\/./ && $1 !~ /^#/ && !($2 in mounted) && index(ENVIRON["FOLDER"], $2 "/") == 1 { print $2; exit }' \
@@ -157,14 +159,14 @@ tell_unmounted() { # PATH
     [ -z "$place" ] || tell unmounted "$place"
 }
 
-# By the list of mounts: a folder that is bound there has the device of the one above.
-is_mount_point() { # PATH, without links
+# Uses the mount table, because a bind mount can have the same device as its parent directory.
+is_mount_point() { # PATH, with links resolved
     WANTED=$1 awk '{ gsub(/\\040/, " ", $5) } $5 == ENVIRON["WANTED"] { found = 1; exit } END { exit !found }' /proc/self/mountinfo 2>/dev/null
 }
 
 tell_data() {
     tell data "$1"
-    # One process for all: the folder, its database and the files of its log.
+    # One stat call covers the directory, its database and its WAL files.
     set +f
     facts=$(stat -L -c '%d|%a %u %U|%s %d:%i|%n' "$1" "$1/.." "$1/member/snap/db" "$1"/member/wal/*.wal "$1"/*.wal 2>/dev/null)
     set -f
@@ -177,7 +179,7 @@ tell_data() {
             "$1") folder=$line ;;
             "$1/..") above=${line%%|*} ;;
             "$1/member/snap/db") db=$size ;;
-            # Of so many bytes is one that 3.x has reserved: how much of it is written its size does not say.
+            # etcd 3.x preallocates WAL files at this size, so the size does not show how much was written.
             *)
                 has_log=yes
                 [ "$size" = 64000000 ] || log_size=$((log_size + size))
@@ -186,9 +188,9 @@ tell_data() {
     done
     [ -d "$1" ] || folder=
     tell_space "$1" "${folder%%|*}"
-    # Copies go beside it: to another file system where it is one of its own.
+    # Copies go next to the data directory, which means another file system if the directory has its own.
     [ -z "$folder" ] || [ "${above:-${folder%%|*}}" = "${folder%%|*}" ] || tell_space "$1/.." "$above" space-beside
-    # Copies and notes of quorate are beside what a link leads to; and they are there also when the data is not.
+    # Quorate keeps copies and marker files next to the link's target. They may exist even when the data does not.
     real=$(cd -P -- "$1" 2>/dev/null && pwd -P) || real=$(readlink -f "$1" 2>/dev/null)
     tell_points "${real:-$1}"
     [ -d "$1/member" ] || tell_unmounted "$1"
@@ -208,21 +210,22 @@ tell_data() {
     set -f
     if [ -n "$newest" ]; then
         size=$(stat -c %s "$newest" "${before:-$newest}" 2>/dev/null)
-        # 2.x writes it in place: while it does, the one before says better how large it will be.
+        # etcd 2.x writes the snapshot in place. During the write, the previous one is a better estimate of the final
+        # size.
         whole=${size#*"$nl"}
         size=${size%%"$nl"*}
         [ "${size:-0}" -ge "${whole:-0}" ] || size=$whole
         tell snap "$size" "${newest##*/}"
-        # What users put into the v2 store is below /1; its own users and roles are below /2.
+        # User keys of the v2 store are under /1, and its users and roles are under /2.
         if LC_ALL=C grep -aqE '"Path":"/(1|2/users|2/roles)/' "$newest" 2>/dev/null; then
             tell snap-v2-keys
             tell_hidden "$(LC_ALL=C grep -aoE '"Path":"/1/([^"/]+/)*_[^"/]+' "$newest" 2>/dev/null | sort -u | head -n 64)"
         fi
-        # The v2 store is in it, as JSON, etcd's own part first.
+        # The snapshot contains the v2 store as JSON, starting with etcd's own keys.
         begins=$(head -c 1048576 "$newest" 2>/dev/null |
             LC_ALL=C grep -aoE '"/0/version"[^{}]*"Value":"[0-9]+[.][0-9]+' | head -n 1)
     else
-        # Without one all of the log is there, and in it all that the v2 store holds.
+        # Without a snapshot the WAL is complete, so it contains the whole v2 store.
         [ "$log_size" = 0 ] || tell log-size "$log_size"
         tell_first_log "$1/member/wal/0000000000000000-0000000000000000.wal"
     fi

@@ -1,7 +1,7 @@
 # Reports why a member is not running.
 
-# How the member ended, where it does not run, and what its log says of that. A line that a log has from an earlier end is none of
-# this one: only an exit status asks for it.
+# Reports how a stopped member exited, and the reason from its log. The log is read only after a failing exit status,
+# because it may have lines from an earlier exit.
 tell_end() {
     case $mode in
         systemd) tell_end_of_unit ;;
@@ -9,8 +9,8 @@ tell_end() {
     esac
 }
 
-# Of the lines on standard input the one that says why an etcd ended: of a fatal error, or the first one of a panic.
-last_words() { # OTHERWISE, which is yes where else the last one is taken
+# Picks the line of standard input that explains why etcd exited: a fatal error, or the first line of a panic.
+last_words() { # FALLBACK; yes uses the last line if none matches
     awk -v otherwise="$1" '
         /"level":"(fatal|panic)"|^[-0-9]+ [0-9:.]+ C \||^panic: |no space left|^etcd: |flag provided/ { said = $0 }
         /[^ ]/ { last = $0 }
@@ -23,13 +23,13 @@ tell_end_of_process() {
     case $status in
         '' | *[!0-9]*) return 0 ;;
     esac
-    # Started by hand since then: how that one ended nobody has written down.
+    # The member was started manually since then, so nothing recorded how that process exited.
     if [ -n "$(find "$dir/$name/log" -newer "$dir/$name/exit" 2>/dev/null)" ]; then
         tell ended unknown
         tail -c 16384 "$dir/$name/log" 2>/dev/null | tail -n 60 | last_words no
         return 0
     fi
-    # To the shell, a status above 128 is a signal.
+    # The shell reports a signal as a status above 128.
     if [ "$status" -gt 128 ]; then
         tell ended signal "$((status - 128))"
     else
@@ -45,7 +45,7 @@ tell_end_of_unit() {
     for line in $said; do
         case $line in
             Result=oom-kill) how=memory ;;
-            # As waitid has it: 1 has exited, 2 was killed, 3 was killed and left a core.
+            # The codes of waitid: 1 is exited, 2 is killed, 3 is killed with a core dump.
             ExecMainCode=1) how=${how:-status} ;;
             ExecMainCode=[23]) how=${how:-signal} ;;
             ExecMainStatus=*) status=${line#*=} ;;
@@ -57,7 +57,8 @@ tell_end_of_unit() {
     [ -n "$how" ] || return 0
     tell ended "$how" "$status"
     [ "$how" = status ] && [ "$status" != 0 ] || return 0
-    # What it logged since that start. It begins at the end of the journal; where that is damaged, it may take long.
+    # Read what it logged since that start. journalctl searches from the end, which can be slow if the journal is
+    # damaged.
     command -v timeout >/dev/null 2>&1 || return 0
     # Invocation IDs came with systemd 232.
     if [ -n "$start" ]; then set -- "_SYSTEMD_INVOCATION_ID=$start"; else set -- -b "_SYSTEMD_UNIT=$unit_id" "_PID=$last_pid"; fi

@@ -3,7 +3,7 @@
 tell_binary() {
     tell binary "$1"
     if [ ! -e "$1" ]; then
-        # Of what is in a folder that this account may not look into nothing is known.
+        # If this account cannot search the directory, it is unknown whether the file exists.
         place=${1%/*}
         while [ -n "$place" ] && [ ! -d "$place" ]; do place=${place%/*}; done
         [ -x "${place:-/}" ] || tell unseen
@@ -16,7 +16,7 @@ tell_binary() {
     print=${words#*|}
     words=${words%%|*}
     tell file "$inode" "${words#* }"
-    # Taken before its digest: says later whether that is still true.
+    # The fingerprint is taken before the digest, so that a later probe can check whether the digest is still valid.
     tell print "$print"
     [ ! -L "$1" ] || tell link "$(readlink -f "$1")"
     [ -w "${1%/*}/" ] || tell read-only
@@ -24,12 +24,12 @@ tell_binary() {
     ! denied -x "$1" || tell denied "$account"
     [ -n "$inode" ] && [ -f "$1" ] || return 0
     want_digest "$inode" "$1" "$print"
-    # What the member runs now is a program, and no script.
+    # A file that the member is running is known to be a binary, not a script.
     if ! seen "$running" "$inode"; then
         [ "$(head -c 4 "$1" 2>/dev/null | tr -d '\0' | cut -c 2-4)" = ELF ] || return 0
     fi
     tell elf
-    # Something around etcd may start it whatever its arguments are: only etcd itself is asked for its version.
+    # Run --version only on etcd itself. A wrapper might start the member whatever its arguments are.
     named_etcd "$1" || is_etcd "$1" || return 0
     if [ -x "$1" ] && ! seen "$asked" "$inode" && ! seen "$known_versions" "$print"; then
         asked=$asked$inode$nl$1$nl
@@ -62,13 +62,13 @@ tell_file() {
     esac
 }
 
-# denied -r|-x FILE: whether the account that the member runs as cannot read it, or run it. Tried as that account, so folders above and
-# access lists count as well: that root can read a file proves nothing. False where it cannot be tried.
+# denied -r|-x FILE: succeeds if the member's account cannot read or execute FILE. The test runs as that account, so
+# parent directories and ACLs count too. Fails if the test is not possible.
 denied() {
     [ -n "$account" ] && [ "$(id -u)" = 0 ] || return 1
     if [ -z "$account_ids" ]; then
         account_ids=none
-        # One that is still to be made owns nothing, and is in no group: as any number that nobody has.
+        # An account that does not exist yet owns nothing and has no groups, like any unused uid.
         uid=$(id -u -- "$account" 2>/dev/null) || uid=2000000000
         [ "$uid" != 0 ] || return 1
         gid=$(group_id "${account_group:-$(id -g -- "$account" 2>/dev/null || echo "$uid")}") || return 1
@@ -101,7 +101,7 @@ group_id() {
     esac
 }
 
-# The digest of the public key that belongs to a certificate or to a private key; nothing where openssl is missing.
+# Reports the digest of the public key of a certificate or private key. Reports nothing if openssl is missing.
 tell_public_key() {
     case $1 in
         cert) public=$(openssl x509 -in "$2" -noout -pubkey 2>/dev/null) ;;
@@ -120,9 +120,9 @@ want_digest() { # INODE PATH PRINT
     fi
 }
 
-# Where openssl is there, it takes a third of the time.
+# Prefers openssl, which is three times faster than sha256sum.
 digest() {
-    # The errors go first: a process may be gone by now, and some shells say so.
+    # Redirect stderr first, because the process may be gone and some shells report the failed open.
     sum=$(openssl dgst -sha256 -r 2>/dev/null <"$1") || sum=$(sha256sum 2>/dev/null <"$1") || return 0
     printf '%s\n' "${sum%% *}"
 }
@@ -137,7 +137,7 @@ version() {
     fi
 }
 
-# What takes longest, all at once. Each job writes one short line, so lines do not mix.
+# Runs the slowest checks in parallel. Each job writes one short line, so the lines do not interleave.
 heavy() {
     # shellcheck disable=SC2086 # lists of lines, split on purpose
     (
@@ -153,7 +153,7 @@ heavy() {
         done
         for file in $measured; do
             {
-                # What a link leads to.
+                # -H measures the target of a link.
                 size=$(du -skH "$file" 2>/dev/null)
                 tell size "${size%%[!0-9]*}" "$file"
             } &
@@ -175,17 +175,17 @@ heavy() {
     )
 }
 
-# The ports that somebody listens on (state 0A), hexadecimal, as the kernel writes them.
+# Reports the listening ports (state 0A) in hexadecimal, as the kernel prints them.
 tell_listening() {
     # shellcheck disable=SC2046 # a word each, split on purpose
     tell listening $(awk '$4 == "0A" { n = split($2, part, ":"); print part[n] }' /proc/net/tcp /proc/net/tcp6 2>/dev/null | sort -u | head -n 1024)
 }
 
-# What looks like a member elsewhere, where there is no unit of that name: files of units that start an etcd, and folders with the
-# data of a member. On local disks, not deep, and not for long.
+# Searches for traces of a member when the declared unit does not exist: unit files that start etcd, and directories
+# with member data. The search covers only local disks, and has depth and time limits.
 tell_elsewhere() {
     set +f
-    # What a unit starts stands behind ExecStart=, or on a line that goes on from there.
+    # The command follows ExecStart= or is on a continuation line.
     for file in $(grep -alsE '^([[:space:]]*ExecStart[[:space:]]*=|[[:space:]]).*(/etcd(([0-9]|[-_.][v0-9]|[-_]server)[^/[:space:]]*)?([[:space:]:\"]|$)|--?(listen-peer-urls|initial-cluster)[[:space:]=])' \
         /etc/systemd/system/*.service /run/systemd/system/*.service /usr/local/lib/systemd/system/*.service \
         /usr/lib/systemd/system/*.service /etc/systemd/system/*.service.d/*.conf | head -n 16); do
@@ -194,7 +194,7 @@ tell_elsewhere() {
     set -f
     places=/$nl
     while IFS=' ' read -r device place kind _; do
-        # A space in the name of a folder is written as \040 there.
+        # /proc/mounts escapes a space in a path as \040.
         case $device:$place:$kind in
             *\\* | *:/:* | *:/boot* | *:squashfs | *:iso9660) ;;
             /dev/*:/* | *:zfs) places=$places$place$nl ;;
@@ -206,11 +206,11 @@ tell_elsewhere() {
         -o -name overlay -o -name 'io.containerd.snapshotter*' -o -name .git -o -name .cargo \) -prune \
         -o -type d \( -path '*/member/wal' -o -path '*/member/snap' \) -print 2>/dev/null)
     searched=$?
-    # The layers of containers are many files of others; what a container has written lies in one called diff.
+    # Container image layers have many unrelated files. What a container wrote is in a directory called diff.
     layers=$(timeout 2 find /var/lib/docker/overlay2 -mindepth 2 -maxdepth 7 -path '*/diff/usr' -prune -o \
         -type d -path '*/diff/*/member/snap' -print 2>/dev/null)
     places=$places$nl$layers
-    # A folder that may not be read is 1; there may be no timeout at all.
+    # Status 1 only means an unreadable directory. A higher status means a timeout, or that timeout(1) is missing.
     [ "$searched" -le 1 ] || tell search-unfinished
     for file in $(printf '%s\n' "$places" | sed 's|/member/[^/]*$||' | sort -u | head -n 16); do
         tell data-elsewhere "$file"

@@ -1,6 +1,6 @@
 # Reports the host itself, and runs the probe.
 
-# Who holds the lock: only while somebody lives who does. Where there is no flock(1), nobody can tell.
+# Reports the holder of the lock, if it is still alive. That cannot be determined without flock(1).
 tell_lock() {
     [ -f "$lock" ] && [ ! -L "$lock" ] || return 0
     (flock -s -n 9 || [ $? != 1 ]) 9<"$lock" 2>/dev/null && return 0
@@ -12,7 +12,7 @@ tell_store() {
     above_store=$near
     devices=$(stat -L -c '%d' /var/tmp "$above_store" 2>/dev/null)
     case $devices in *"$nl"*) ;; *) devices=$nl ;; esac
-    # Where a v2 backup is made before it is pulled.
+    # A v2 backup is created here before it is downloaded.
     tell scratch /var/tmp
     tell_space /var/tmp "${devices%%"$nl"*}"
     tell store "$store"
@@ -24,7 +24,7 @@ tell_store() {
         [ ! -f "$file" ] || staged=$staged$file$nl
     done
     notes='' count=0
-    # Of plain processes the member is known by its name.
+    # In the process runtime, the file name contains the member name.
     for file in "$store"/*/settings.*.json; do
         case $mode:${file##*/} in
             process:"settings.$name."* | systemd:*) ;;
@@ -38,7 +38,7 @@ tell_store() {
         # shellcheck disable=SC2086 # a list of lines, split on purpose
         for line in $(stat -L -c '%s %n' $notes 2>/dev/null); do
             file=${line#* }
-            # One line each, which the shell reads by itself where it is short.
+            # Each file is one line. The shell reads a short one without starting a process.
             if [ "${line%% *}" -le 8192 ]; then
                 text=
                 IFS= read -r text 2>/dev/null <"$file"
@@ -90,7 +90,7 @@ answer_wanted() {
     todo=$wanted
     answered=
     rounds=0
-    # A config file names further paths, so what is wanted can grow while it is answered.
+    # A config file names more paths, so the queue can grow while it is processed.
     while [ -n "$todo" ] && [ "$rounds" -lt 3 ]; do
         rounds=$((rounds + 1))
         for item in $todo; do
@@ -151,7 +151,7 @@ main() {
         tell_processes
         tell_store
         tell_lock
-        # Whoever starts a member for the first time has to know which ports are taken.
+        # Starting a member for the first time requires knowing which ports are in use.
         [ -n "$running" ] || {
             tell_listening
             tell_end

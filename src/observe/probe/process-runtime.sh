@@ -1,7 +1,7 @@
 # Reports a member of the process runtime.
 
-# Members that have data in the same folder, where the declared one is not there: NAME TOKEN, by which they are told apart from
-# those of other clusters.
+# Reports other members with data in the same directory, when the declared member is missing. Prints NAME TOKEN, where
+# the cluster token distinguishes members of other clusters.
 tell_beside() {
     set +f
     beside=0
@@ -31,7 +31,7 @@ tell_managed() {
         words=$(head -c "$most" "$home/args" 2>/dev/null)
         consider_words "$home"
     fi
-    # Its next start has these as its environment, a line each, and nothing else of etcd's.
+    # The environment for the next start, one variable per line. The member gets no other etcd variables.
     if [ -f "$home/env" ]; then
         words=$(head -c "$most" "$home/env" 2>/dev/null | grep -a '^ETCD_')
         if [ -n "$words" ]; then

@@ -1,10 +1,10 @@
 # Finds the etcd processes on the host.
 
-# The command line of $pid as lines of $words, read at most once.
+# Sets $words to the command line of $pid, one word per line. Reads it at most once.
 words_of_process() {
     [ -z "$have_words" ] || return 0
     have_words=yes
-    # The unit has asked for them already.
+    # The unit check has already read it.
     if [ "$pid" = "$main_pid" ] && [ -n "${running_words%"$nl"}" ]; then
         words=${running_words%"$nl"}
         return 0
@@ -12,11 +12,11 @@ words_of_process() {
     words=$(tr '\0' '\n' 2>/dev/null <"/proc/$pid/cmdline" | head -c "$most")
 }
 
-# link_of NAME: $found is where the link NAME of $pid leads, empty where that cannot be known.
+# link_of NAME: sets $found to the target of /proc/$pid/NAME, or to empty if it is unknown.
 link_of() {
     found=
     for line in $links; do
-        # The first of these is the link's own name: what follows the arrow is somebody's choice.
+        # Use the first match, which is the link's own name. The target after the arrow can be any text.
         link=${line#*' /proc/'}
         case $link in
             "$pid/$1 -> "*)
@@ -25,13 +25,13 @@ link_of() {
                 ;;
         esac
     done
-    # Some write a question mark for what they cannot print.
+    # Some versions of ls print a question mark for unprintable characters.
     case ${links:+known}:$found in
         : | *'?'*) found=$(readlink "/proc/$pid/$1" 2>/dev/null) ;;
     esac
 }
 
-# fact_of PATH: $found is what is known of it, empty where it is gone.
+# fact_of PATH: sets $found to the stat output for PATH, or to empty if it is gone.
 fact_of() {
     found=
     for line in $facts; do
@@ -44,7 +44,7 @@ fact_of() {
     done
 }
 
-# One process for each question, whatever the number of those that are asked about: on a host it costs more than the answer.
+# Runs each query once for all pids, because starting a process costs more than the query itself.
 ask_of_all() { # PID...
     asked_links='' asked_facts='' asked_environs=''
     for pid in "$@"; do
@@ -54,8 +54,8 @@ ask_of_all() { # PID...
     done
     # shellcheck disable=SC2012,SC2086 # names below /proc are numbers; lists of lines, split on purpose
     links=$(ls -ld $asked_links 2>/dev/null)
-    # Where a name has a line break, what a line says is anybody's guess (one link is told twice then, or a line is none of
-    # these): each link is read by itself then.
+    # A line break in a name makes the output ambiguous: a link appears twice, or a line has an unexpected form. In that
+    # case each link is read separately.
     told_links=
     for line in $links; do
         link=${line#*' /proc/'}
@@ -76,7 +76,7 @@ ask_of_all() { # PID...
     with_options=$(grep -alsz '^ETCD_' $asked_environs 2>/dev/null)$nl
 }
 
-# named_etcd PATH: by its name a program is etcd itself, and nothing around it.
+# named_etcd PATH: succeeds if the file name identifies etcd itself, not a wrapper.
 named_etcd() {
     case ${1##*/} in
         etcd | etcd[0-9]* | etcd[-_.][v0-9]* | etcd[-_]server*) return 0 ;;
@@ -84,7 +84,7 @@ named_etcd() {
     return 1
 }
 
-# is_etcd FILE: the same by what is in it, whatever it is called.
+# is_etcd FILE: succeeds if the content identifies etcd, whatever the file name.
 is_etcd() { LC_ALL=C grep -aqF 'etcdmain.startEtcd' "$1" 2>/dev/null; }
 
 tell_process() {
@@ -103,10 +103,11 @@ tell_process() {
     exe=$found
     link_of cwd
     cwd=$found
-    # Only etcd itself is told, and what the unit or the pid file names: not an editor that has a file of that name open.
+    # Report only etcd itself and the process that the unit or pid file names, not an editor that has a file called etcd
+    # open.
     looks='etcd' words='' have_words=''
     case ${exe% (deleted)} in
-        # What starts and watches etcd has its name among the arguments.
+        # A shell that supervises etcd has its name among the arguments.
         */sh | */dash | */bash | */busybox)
             [ "$pid" = "$main_pid" ] || [ "$pid" = "$file_pid" ] || return 0
             looks='other'
@@ -123,7 +124,7 @@ tell_process() {
             fi
             ;;
     esac
-    # One line for the process, one for what it runs.
+    # One record for the process and one for its executable.
     fact_of "/proc/$pid"
     tell process "$pid" "$started" "${found%%|*}"
     [ "$state" != T ] || tell suspended
@@ -144,7 +145,7 @@ tell_process() {
         esac
     done 2>/dev/null <"/proc/$pid/cgroup"
     tell cgroup "$group"
-    # Its words are asked for below.
+    # Its command line is needed below.
     case $pid in "$main_pid" | "$file_pid") words_of_process ;; esac
     environ='denied'
     if [ -r "/proc/$pid/environ" ]; then
@@ -155,7 +156,7 @@ tell_process() {
         fi
     fi
     tell environ-is "${environ%% *}"
-    # Last of these: one that has ended meanwhile has none, and then nothing of the above counts.
+    # Read the command line last. It is empty if the process has exited meanwhile, which invalidates the records above.
     if [ -n "$words" ] && [ "${#words}" -lt "$((most - 1))" ]; then
         encode cmdline 2>/dev/null <"/proc/$pid/cmdline"
     else
@@ -190,12 +191,12 @@ tell_process() {
             consider_variables "$cwd"
         fi
         [ -z "$base" ] && base=$cwd
-        # What a config file said at the start is written down nowhere: where the data is, only the process itself can tell.
+        # The config file may have changed since the start, so only the process's open files show where the data is.
         case $looks:$nl$wanted in etcd:*"${nl}config="*) tell_started "$started" && tell_open_data ;; esac
     fi
 }
 
-# When $pid was started, in seconds since 1970. The kernel counts in hundredths of a second since it was booted.
+# Reports the start time of $pid in Unix seconds. The kernel counts hundredths of a second since boot.
 tell_started() { # TICKS
     while IFS=' ' read -r word value _; do
         [ "$word" != btime ] || tell started-at "$((value + $1 / 100))"
@@ -203,7 +204,7 @@ tell_started() { # TICKS
     return 0
 }
 
-# The database that $pid has open, and one file of its log: inode and path.
+# Reports the inode and path of the database and of one WAL file that $pid has open.
 tell_open_data() {
     # shellcheck disable=SC2012 # names below /proc are numbers
     for line in $(ls -l "/proc/$pid/fd" 2>/dev/null | awk '/[.]wal$/ { last = $0 } /\/member\/snap\/db$/ { print } END { print last }'); do
@@ -215,10 +216,10 @@ tell_open_data() {
 tell_processes() {
     pids=
     set +f
-    # One process for all of them; a readlink for each would cost more than everything else.
+    # Use one ls for all processes. A readlink for each would cost more than the rest of the probe.
     # shellcheck disable=SC2012 # names below /proc are numbers
     exes=$(ls -ld /proc/[0-9]*/exe 2>/dev/null)
-    # A superset of those whose argv[0] is etcd; tell_process looks closer.
+    # A superset of the processes whose argv[0] is etcd. tell_process checks each one.
     lines=$(grep -alszE '^(.*/)?etcd(([0-9]|[-_.][v0-9]|[-_]server)[^/]*)?$' /proc/[0-9]*/cmdline 2>/dev/null)
     set -f
     for line in $exes; do

@@ -1,6 +1,6 @@
 # Reports the member's systemd unit.
 
-# What runs of these units, which systemd stops with the member's, and what hangs on them in turn, as lines of $told.
+# Appends to $told the active units that systemd stops together with the member's unit, and their dependents in turn.
 find_along() { # UNITS
     asked=$1 seen=$nl
     while [ -n "$asked" ]; do
@@ -19,7 +19,8 @@ find_along() { # UNITS
     done
 }
 
-# Of a folder of drop-ins that is new since its last reload, systemd says nothing at all. It tells each name once: one hides another.
+# systemd does not report a drop-in directory that was created after its last reload. It lists each file name once,
+# because drop-ins with the same name shadow each other.
 find_unread_drop_ins() {
     unit_id=$nl$told
     unit_id=${unit_id#*"${nl}Id="}
@@ -87,7 +88,7 @@ tell_unit() {
                 hanging=$hanging$words
                 continue
                 ;;
-            # Nothing else: a value of the environment could have lines of its own.
+            # Keep only these properties, because an environment value could span several lines.
             Id=* | LoadState=* | ActiveState=* | SubState=* | UnitFileState=* | MainPID=* | NeedDaemonReload=* | Type=* | Restart=* | \
                 FragmentPath=* | DropInPaths=* | TimeoutStopUSec=* | User=* | Group=* | SupplementaryGroups=* | WorkingDirectory=* | \
                 ExecStart=* | EnvironmentFile*=*) told=$told$line$nl ;;
@@ -97,7 +98,7 @@ tell_unit() {
             MainPID=0) ;;
             MainPID=*) main_pid=${line#*=} ;;
             FragmentPath=/*) files=${line#*=}$nl$files ;;
-            # A name with a space or another odd character stands in quotes.
+            # A name with a space or another special character is quoted.
             DropInPaths=*'"'*)
                 files=$files$(printf '%s\n' "${line#*=}" | grep -aoE '"([^"\\]|\\.)*"|[^ "]+' | sed -e 's/^"\(.*\)"$/\1/' -e 's/\\\(.\)/\1/g')$nl
                 ;;
@@ -123,7 +124,7 @@ tell_unit() {
                     case $word in /*) want binary "$word" ;; esac
                     break
                 done
-                # What the unit puts on the command line is no secret of its environment.
+                # A variable that the unit puts on the command line is not a secret.
                 case $start in
                     *'$'*)
                         for word in $(printf '%s\n' "$start" | grep -oE '[$][{]?[A-Za-z_][A-Za-z0-9_]*'); do
@@ -144,8 +145,8 @@ tell_unit() {
         grep -aqiE 'password|secret' "$file" 2>/dev/null || head -c "$most" "$file" 2>/dev/null | encode "unit-file $file"
     done
     [ -n "$base" ] || base=/
-    # `systemctl show` joins arguments with spaces. What runs has the same words: then none has a space in it, and nobody else need
-    # be asked, which takes as long again.
+    # `systemctl show` joins arguments with spaces. If the running process has the same words, none contains a space,
+    # and the bus query, which would double the time, can be skipped.
     [ -z "$main_pid" ] || running_words=$(tr '\0' '\n' 2>/dev/null <"/proc/$main_pid/cmdline")$nl
     if [ "$running_words" != "$exec_words" ] && command -v busctl >/dev/null 2>&1; then
         tell_text exec "$(busctl --no-pager get-property org.freedesktop.systemd1 "$object" org.freedesktop.systemd1.Service ExecStart 2>/dev/null)"

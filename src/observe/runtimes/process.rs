@@ -60,7 +60,7 @@ impl ServiceFacts for ManagedProcess {
     }
 
     fn describe_existing(&self) -> Option<String> {
-        Some(format!("the folder {}", self.dir))
+        Some(format!("the directory {}", self.dir))
     }
 
     fn describe_missing(&self) -> Option<String> {
@@ -68,7 +68,7 @@ impl ServiceFacts for ManagedProcess {
     }
 
     fn describe_status(&self, member_found: bool) -> Option<String> {
-        member_found.then(|| format!("a process of {}", self.dir))
+        member_found.then(|| format!("a process in {}", self.dir))
     }
 
     fn describe_stopped(&self) -> String {
@@ -105,8 +105,8 @@ fn find_managed(answer: &Answer) -> Setup {
     setup
 }
 
-/// The process of the pid file, when it runs from the member's folder: a pid may have gone to somebody else. Else who
-/// runs the member's own binary: it may have been started by hand.
+/// Returns the process in the PID file if it runs from the member's directory, because the PID may have been reused.
+/// Otherwise returns any process that runs the member's binary, which may have been started by hand.
 fn managed_process(answer: &Answer) -> Option<&Process> {
     let managed = answer.managed.as_ref()?;
     let within = |path: &str| path.strip_prefix(&managed.home).is_some_and(|rest| rest.starts_with('/'));

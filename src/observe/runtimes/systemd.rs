@@ -34,7 +34,7 @@ impl RuntimeObserver for Systemd {
         let Some(unit) = answer.unit.as_ref().filter(|_| setup.next.is_some()) else { return files };
         let units: Vec<Option<SettingsFile>> =
             unit.files.iter().map(|(path, bytes)| text_file(path, SettingsKind::Unit, bytes)).collect();
-        // Which command counts is only known with all of them.
+        // The effective command is only known if all unit files were read.
         if units.len() == unit.properties.unit_files().count() {
             files.extend(units.into_iter().collect::<Option<Vec<_>>>().unwrap_or_default());
         }
@@ -79,7 +79,7 @@ impl ServiceFacts for UnitFacts {
     }
 
     fn describe_status(&self, _member_found: bool) -> Option<String> {
-        let reload = if self.need_daemon_reload { ", changed on disk and not read again" } else { "" };
+        let reload = if self.need_daemon_reload { ", changed on disk and not reloaded" } else { "" };
         let enabled = if self.file_state.is_empty() { self.load_state.as_str() } else { self.file_state.as_str() };
         Some(format!("{}, {} ({}), {enabled}{reload}", self.name, self.active_state, self.sub_state))
     }
@@ -115,7 +115,7 @@ impl ServiceFacts for UnitFacts {
 fn find_unit(answer: &Answer) -> Setup {
     let mut setup = Setup { base: "/".to_owned(), ..Setup::default() };
     let Some(unit) = &answer.unit else {
-        setup.notes.push("systemd does not answer on this host".to_owned());
+        setup.notes.push("systemd does not respond on this host".to_owned());
         return setup;
     };
     let properties = &unit.properties;
@@ -150,8 +150,8 @@ fn find_unit(answer: &Answer) -> Setup {
         if setup.next.is_none() && properties.get("LoadState") == "loaded" {
             let unit = properties.get("Id");
             setup.notes.push(format!(
-                "{unit} does not start etcd itself: while it is stopped, the member's options cannot be seen; if it is the \
-                 member's, start it (systemctl start {unit}) and plan again"
+                "{unit} does not start etcd directly, so the member's options cannot be observed while it is \
+                 stopped; if it is the member's unit, start it (systemctl start {unit}) and plan again"
             ));
         }
         setup.sources = setup.next.clone();
@@ -159,7 +159,7 @@ fn find_unit(answer: &Answer) -> Setup {
     setup
 }
 
-/// The unit's main process, or, where that is a script around it, the one etcd in the unit's cgroup.
+/// Returns the unit's main process or, if that is a wrapper script, the only etcd in the unit's cgroup.
 fn process_of_unit<'a>(
     answer: &'a Answer,
     main_pid: Option<u32>,
@@ -177,7 +177,7 @@ fn process_of_unit<'a>(
         [] => None,
         several => {
             notes.push(format!(
-                "{} processes of {unit} look like etcd: which is the member cannot be told",
+                "{} processes of {unit} look like etcd, so the member cannot be identified",
                 several.len()
             ));
             None
@@ -185,7 +185,7 @@ fn process_of_unit<'a>(
     }
 }
 
-/// Whether the file of `ExecStart` is etcd itself, not a script or shell around it.
+/// Whether the `ExecStart` program is etcd itself, and not a wrapper script or shell.
 fn is_etcd(answer: &Answer, path: &str, process: Option<&Process>) -> bool {
     let Some(binary) = answer.binaries.get(path) else {
         return path.rsplit('/').next() == Some("etcd");
@@ -198,6 +198,6 @@ fn is_etcd(answer: &Answer, path: &str, process: Option<&Process>) -> bool {
         .as_ref()
         .and_then(|inode| answer.versions.get(inode))
         .is_some_and(|line| etcd_version(line).is_some());
-    // A file of that name that is not there or does not run is still what would be started.
+    // A file with that name is what would be started, even if it is missing or does not run.
     says_so || (path.rsplit('/').next() == Some("etcd") && (binary.elf || binary.inode.is_none()))
 }

@@ -1,4 +1,4 @@
-//! Hosts as probes told them, and what is made of them.
+//! Tests the facts that are derived from probe output.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +14,7 @@ use crate::observe::member::{self, Declared, Kind};
 use crate::observe::records;
 use crate::spec::model::{Become, Connection, Member, Ownership, Process, Runtime, Systemd};
 
-/// Writes what a probe would answer.
+/// Builds probe output.
 struct Told(String);
 
 impl Told {
@@ -175,7 +175,7 @@ fn a_config_file_decides_and_is_asked_for_when_it_was_not_seen() {
     assert_eq!(option(&facts, "name"), "m1");
     let member = facts.member.unwrap();
     assert_eq!(member.config_file.as_deref(), Some("/etc/etcd.yml"));
-    assert_eq!(member.certificates[0].problem.as_deref(), Some("it is not there"));
+    assert_eq!(member.certificates[0].problem.as_deref(), Some("it does not exist"));
 }
 
 #[test]
@@ -197,7 +197,7 @@ fn a_stopped_wrapper_is_not_guessed_at() {
     let told = told.line("binary /usr/local/bin/start-etcd").line("file 1:99 100 755 0 root");
     let (facts, _) = told.facts(&systemd());
     assert!(facts.member.is_none());
-    assert!(facts.notes.iter().any(|note| note.contains("does not start etcd itself")), "{:?}", facts.notes);
+    assert!(facts.notes.iter().any(|note| note.contains("does not start etcd directly")), "{:?}", facts.notes);
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! The probe itself, run by every shell that is here, against real processes and files.
+//! Runs the probe script in every installed shell, against real processes and files.
 
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
@@ -11,7 +11,7 @@ use crate::observe::probe::SCRIPT;
 use crate::observe::records;
 use crate::observe::tests::real::spawn;
 
-/// Shells that hosts have; those that are not installed here are left out.
+/// Returns the shells that hosts commonly have, skipping those that are not installed.
 fn shells() -> Vec<Vec<&'static str>> {
     let all = [vec!["dash"], vec!["bash"], vec!["bash", "--posix"], vec!["busybox", "ash"], vec!["sh"]];
     let there = |shell: &Vec<&str>| {
@@ -20,7 +20,7 @@ fn shells() -> Vec<Vec<&'static str>> {
         command.status().is_ok_and(|status| status.success())
     };
     let found: Vec<_> = all.into_iter().filter(there).collect();
-    assert!(!found.is_empty(), "no shell at all");
+    assert!(!found.is_empty(), "no shell is installed");
     found
 }
 
@@ -46,11 +46,11 @@ fn probe(shell: &[&str], path_first: &Path, args: &[&str]) -> Answer {
     )
 }
 
-/// A process that goes with the test.
+/// A process that is killed when the test ends.
 struct Running(Child);
 
 impl Running {
-    /// Something that runs under the name `etcd`: a shell that waits, so that its arguments may be any.
+    /// Starts a waiting shell under the name `etcd`, so that it accepts any arguments.
     fn etcd(program: &Path, args: &[&str], environment: &[(&str, &str)]) -> Self {
         std::fs::create_dir_all(program.parent().unwrap()).unwrap();
         std::fs::copy("/bin/sh", program).unwrap();
@@ -64,7 +64,7 @@ impl Running {
         self.0.id().to_string()
     }
 
-    /// Gives the program that it runs another path.
+    /// Moves the running executable to another path.
     fn moved_to(&self, path: &Path) {
         std::fs::create_dir_all(path.parent().unwrap()).unwrap();
         std::fs::rename(std::fs::read_link(format!("/proc/{}/exe", self.pid())).unwrap(), path).unwrap();
@@ -93,10 +93,10 @@ fn executable(path: PathBuf, text: &str) {
 fn a_name_says_nothing_of_another_process() {
     let dir = tempfile::tempdir().unwrap();
     let root = dir.path().canonicalize().unwrap();
-    // Ids of processes grow, and lists of them are in order: one liar is told of before the other one, one after.
+    // PIDs increase and are listed in order, so one forged process is reported before the honest one, and one after.
     let early = Running::etcd(&root.join("early/etcd"), &[], &[]);
     let honest = Running::etcd(&root.join("honest/etcd"), &[], &[]);
-    // As the end of a line of `ls` that tells where the other one's program is; or with a line of its own.
+    // The forged name imitates the end of an `ls` line for the other process's executable, or a whole such line.
     for before in ["x", "x\nlrwxrwxrwx 1 root root 0 Nov 30 22:05"] {
         let forged = format!("{before} /proc/{}/exe -> /somewhere/else/etcd", honest.pid());
         early.moved_to(&root.join("early").join(&forged));
@@ -112,7 +112,7 @@ fn a_name_says_nothing_of_another_process() {
     }
 }
 
-/// A process for each link of each process would cost more than all the rest of a look.
+/// Spawning `readlink` for every link of every process would cost more than the rest of an observation.
 #[test]
 fn links_are_not_read_one_by_one() {
     let dir = tempfile::tempdir().unwrap();
@@ -123,7 +123,8 @@ fn links_are_not_read_one_by_one() {
     executable(root.join("tools/readlink"), &format!("#!/bin/sh\necho \"$@\" >>{}\nexit 1\n", log.display()));
     let root_text = root.display().to_string();
     for shell in shells() {
-        // While there is a process whose name has a line break, as that of another test, they are: then once more.
+        // Links are read one by one while any process has a line break in its name, as one of another test does. So
+        // retry.
         let one_by_one = || {
             let _nothing_yet = std::fs::remove_file(&log);
             let answer = probe(&shell, &root.join("tools"), &["process", "m1", "-", &root_text, "/nonexistent"]);
@@ -137,7 +138,7 @@ fn links_are_not_read_one_by_one() {
     }
 }
 
-/// Whoever holds the lock of a member may change it; who has died does not.
+/// Only a live holder of a member's lock can be changing the member.
 #[test]
 fn who_holds_the_lock_is_told_while_he_lives() {
     let dir = tempfile::tempdir().unwrap();
@@ -172,7 +173,7 @@ fn sees_a_managed_process_with_its_data_and_releases() {
     write(data.join("member/snap/0000000000000002-00000000000000ff.snap"), store_text);
     write(home.join("my data.quorate-1/member/snap/db"), "1234");
     write(home.join("my data.quorate-1.json"), r#"{"format":1}"#);
-    // Somebody has run on this one since its note was written.
+    // An etcd has run on this copy since its marker file was written.
     write(home.join("my data.quorate-2.json"), r#"{"format":1,"run":"2"}"#);
     write(home.join("my data.quorate-2/member/snap/db"), "12345");
     let later = std::time::SystemTime::now() + std::time::Duration::from_secs(5);
@@ -181,7 +182,7 @@ fn sees_a_managed_process_with_its_data_and_releases() {
         .open(home.join("my data.quorate-2/member/snap/db"))
         .and_then(|file| file.set_modified(later))
         .unwrap();
-    // One without a note, and one whose note is none.
+    // One copy without a marker file, and one with an invalid marker file.
     write(home.join("my data.quorate-0/member/snap/db"), "1234");
     write(home.join("my data.quorate-00/member/wal/1.wal"), "1234");
     write(home.join("my data.quorate-00.json"), &"x".repeat(5000));
@@ -233,7 +234,7 @@ fn sees_a_managed_process_with_its_data_and_releases() {
     }
 }
 
-/// The folder of releases is not there yet: what is above it tells, and nothing that was asked of another place.
+/// The release store does not exist yet, so its nearest existing parent counts, and not a result for another path.
 #[test]
 fn tells_the_room_of_each_place_by_its_own_file_system() {
     use std::os::unix::fs::MetadataExt as _;
@@ -246,7 +247,7 @@ fn tells_the_room_of_each_place_by_its_own_file_system() {
     }
 }
 
-/// Before the first raft snapshot all v2 data is in the log, which may lie in a folder of its own.
+/// Before the first raft snapshot, all v2 data is in the WAL, which may have its own directory.
 #[test]
 fn tells_how_large_a_log_is_that_no_snapshot_has_cut() {
     let dir = tempfile::tempdir().unwrap();
@@ -254,7 +255,7 @@ fn tells_how_large_a_log_is_that_no_snapshot_has_cut() {
     write(root.join("my | data/member/wal/0-0.wal"), "12345");
     write(root.join("my | data/member/wal/1-1.wal"), "123");
     write(root.join("wal/0-0.wal"), "1234567");
-    // Room that 3.x has reserved.
+    // Space that 3.x has preallocated.
     std::fs::File::create(root.join("wal/1-1.wal")).unwrap().set_len(64_000_000).unwrap();
     let [data, wal] = ["my | data", "wal"].map(|name| root.join(name).display().to_string());
     for shell in shells() {
@@ -340,7 +341,7 @@ fn sees_a_unit_and_leaves_other_secrets_where_they_are() {
     }
 }
 
-/// The variables that the probe finds in an environment file on a host with this version of systemd.
+/// Returns the variables that the probe finds in an environment file on a host with this version of systemd.
 fn environment_on(version: u32, text: &str) -> Vec<(String, String)> {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("etcd.conf").display().to_string();
@@ -426,7 +427,7 @@ fn looks_at_named_paths_only_when_asked_so() {
         let secret = answer.file("secret", &format!("{}/a key", root.display())).unwrap();
         assert_eq!(secret.content, b"-----BEGIN PRIVATE KEY-----\n", "{shell:?}");
         assert!(answer.file("cert", "/no/such").unwrap().missing, "{shell:?}");
-        // The file names the data directory, so that no further exchange is needed.
+        // The config file names the data directory, so no further round trip is needed.
         assert_eq!(answer.data.keys().collect::<Vec<_>>(), [&format!("{}/data", root.display())], "{shell:?}");
         assert!(answer.processes.is_empty() && answer.store.is_none());
     }
@@ -454,7 +455,7 @@ fn openssl(args: &[&str]) -> bool {
 #[ignore = "needs openssl"]
 fn a_certificate_is_looked_at_with_the_eyes_of_the_members_account() {
     use std::os::unix::fs::PermissionsExt as _;
-    // Another account has to get there: TMPDIR may be this one's alone.
+    // Another account must be able to reach the directory, and TMPDIR may be private.
     let dir = tempfile::tempdir_in("/tmp").unwrap();
     let root = dir.path().canonicalize().unwrap();
     std::fs::set_permissions(&root, std::fs::Permissions::from_mode(0o755)).unwrap();
@@ -478,10 +479,10 @@ fn a_certificate_is_looked_at_with_the_eyes_of_the_members_account() {
         assert_ne!(public("cert", &certificate), public("key", &other), "{shell:?}");
         assert!(file("key", &key).content.is_empty() && file("key", &key).mode == "700", "{shell:?}");
         assert_eq!(file("cert", &certificate).denied, None, "{shell:?}");
-        // Another account can only be tried by root.
+        // Only root can test access as another account.
         if file("key", &key).owner == "root" {
             assert_eq!(file("key", &key).denied.as_deref(), Some("nobody"), "{shell:?}");
-            assert_eq!(file("cert", &behind).denied.as_deref(), Some("nobody"), "{shell:?}: a folder above it");
+            assert_eq!(file("cert", &behind).denied.as_deref(), Some("nobody"), "{shell:?}: a parent directory");
         }
     }
 }

@@ -30,7 +30,7 @@ async fn observe(
     conclude(cluster, looks, options).await
 }
 
-/// Three members below one folder, as the process runtime lays them out. Killed when dropped.
+/// Three members in one directory, in the layout of the process runtime. They are killed on drop.
 struct Lab {
     dir: tempfile::TempDir,
     cluster: Cluster,
@@ -39,7 +39,7 @@ struct Lab {
     seen_files: SeenFiles,
 }
 
-/// Another test that forks while the binary is being copied holds it open for a moment: it is busy then.
+/// Spawns a command, retrying while the binary is busy. Another test that forks during the copy briefly holds it open.
 pub(crate) fn spawn(command: &mut Command) -> Child {
     for _ in 0..100 {
         match command.spawn() {
@@ -49,7 +49,7 @@ pub(crate) fn spawn(command: &mut Command) -> Child {
             spawned => return spawned.unwrap(),
         }
     }
-    panic!("{command:?} is busy for 2 s");
+    panic!("{command:?} is still busy after 2 s");
 }
 
 impl Drop for Lab {
@@ -65,7 +65,7 @@ fn ports(count: usize) -> Vec<u16> {
     (0..count).map(|_| free_port()).collect()
 }
 
-/// How members are set up.
+/// How members are configured.
 #[derive(Clone, Copy, PartialEq)]
 enum Way {
     Arguments,
@@ -137,7 +137,7 @@ impl Lab {
             seen_files: &self.seen_files,
             now: OffsetDateTime::now_utc(),
             nonce: "0123456789abcdef".to_owned(),
-            // Far more than a look takes: other tests run beside these.
+            // Much longer than an observation takes, because other tests run concurrently.
             probe_deadline: Duration::from_secs(60),
             etcd_deadline: Duration::from_secs(5),
             hashes: Toggle::On,
@@ -153,7 +153,7 @@ impl Lab {
         hosts
     }
 
-    /// Looks until all members are healthy, know a leader, and the cluster version is decided.
+    /// Polls until all members are healthy and have a leader, and the cluster version is decided.
     async fn settled(&self) -> Observation {
         eventually("a settled cluster", PATIENCE, async || {
             let observation = observe(&self.cluster, &self.hosts().await, &self.options()).await;
@@ -281,24 +281,24 @@ async fn looks_at(version: &str, way: Way) {
     goes_down(lab, &observation).await;
 }
 
-/// The probe alone tells all; only certificates for the connection to etcd take a second exchange.
+/// One probe is enough. Only the certificates for the etcd connection need a second round trip.
 async fn one_look_is_few_exchanges(lab: &Lab, way: Way) {
     let hosts = lab.hosts().await;
     let begin = std::time::Instant::now();
     observe(&lab.cluster, &hosts, &lab.options()).await;
-    println!("a look at three members on this machine: {:?}", begin.elapsed());
+    println!("observed three local members in {:?}", begin.elapsed());
     for host in hosts.values() {
         let exchanges = host.as_ref().unwrap().round_trips();
         assert_eq!(exchanges, if way == Way::Tls { 2 } else { 1 });
     }
 }
 
-/// The next look says the same without reading the programs again; one that was touched is read.
+/// The next observation uses the cache instead of reading the binaries again, except for one that was touched.
 async fn what_was_read_is_believed_while_its_file_is_the_same(lab: &mut Lab, before: &Observation) {
     let version = before.inventory.members[0].etcd.known().unwrap().server_version.to_string();
     let kept = String::from_utf8(before.seen_files.text()).unwrap();
     assert!(kept.contains(&version) && !kept.contains("2.9.99"), "{kept}");
-    // Not what is in the file: that is how one sees where it comes from.
+    // Put a false version into the cache, to show where each result comes from.
     lab.seen_files = SeenFiles::read(kept.replace(&version, "2.9.99").as_bytes());
     let touched = lab.dir.path().join("m1/etcd");
     Command::new("touch").args(["-c", "-d", "2020-01-02"]).arg(&touched).status().unwrap();
@@ -317,7 +317,7 @@ async fn what_was_read_is_believed_while_its_file_is_the_same(lab: &mut Lab, bef
     }
 }
 
-/// One member is killed: the others still answer, and the dead one is a fact with a reason.
+/// Kills one member. The others still respond, and the dead one is reported with a reason.
 async fn goes_down(mut lab: Lab, before: &Observation) {
     let gone: MemberName = "m2".parse().unwrap();
     let mut process = lab.processes.remove(&gone).unwrap();
@@ -340,13 +340,13 @@ async fn goes_down(mut lab: Lab, before: &Observation) {
     }
     let observation = observe(&lab.cluster, &lab.hosts().await, &lab.options()).await;
     let view = observation.inventory.member(&gone).unwrap();
-    assert_eq!(view.etcd.why(), Some("m2 does not run on its host"));
+    assert_eq!(view.etcd.why(), Some("m2 is not running on its host"));
     let host = view.host.known().unwrap();
     assert_eq!(host.managed.as_ref().unwrap().pid, None);
-    // A stopped member is as well known as a running one: by the arguments it would be started with.
+    // A stopped member is known as well as a running one, from the arguments that it would be started with.
     let running = before.inventory.member(&gone).unwrap().host.known().unwrap();
     assert_eq!(host.member.as_ref().unwrap().options_sha256, running.member.as_ref().unwrap().options_sha256);
-    // Its log says whose it is.
+    // Its WAL identifies its cluster.
     let cluster = before.inventory.member(&gone).unwrap().etcd.known().unwrap().cluster_id;
     assert_eq!(host.member.as_ref().unwrap().data_dir.cluster_id, Some(cluster));
 }

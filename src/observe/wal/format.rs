@@ -88,7 +88,8 @@ fn frame(bytes: &[u8]) -> Frame {
     Record::decode(&padded[..length]).map_or(Frame::Invalid, |record| Frame::Record(record, 8 + padded.len()))
 }
 
-/// The member and cluster that wrote a WAL file, from its first bytes. `None` if it is no WAL file or is cut short.
+/// Returns the member and cluster that wrote a WAL file, from its first bytes. Returns `None` if it is not a WAL file
+/// or is truncated.
 pub fn owner_of(mut head: &[u8]) -> Option<(MemberId, ClusterId)> {
     while let Frame::Record(record, size) = frame(head) {
         if record.kind == METADATA_RECORD {
@@ -131,7 +132,7 @@ impl Scan {
         self.pending.clear();
     }
 
-    /// Takes the next bytes of the current file.
+    /// Consumes the next bytes of the current file.
     pub(crate) fn feed(&mut self, bytes: &[u8]) -> Progress {
         self.pending.extend_from_slice(bytes);
         let mut used = 0;
@@ -150,17 +151,17 @@ impl Scan {
         }
     }
 
-    /// Bytes held for a frame that is not complete yet.
+    /// Returns the number of buffered bytes of an incomplete frame.
     pub(crate) fn pending(&self) -> usize {
         self.pending.len()
     }
 
-    /// No further entry can change the result.
+    /// Whether no further entry can change the result.
     pub(crate) fn is_decided(&self) -> bool {
         self.found == V2Entries::Requests
     }
 
-    /// `None` unless the scan saw, without a gap, every entry that the member has applied.
+    /// Returns `None` unless the scan saw every entry that the member has applied, without a gap.
     pub(crate) fn result(&self, applied: RaftIndex) -> Option<V2Entries> {
         let complete = self.snapshot_recorded && self.reached >= applied.0;
         (complete || self.is_decided()).then_some(self.found)

@@ -22,7 +22,7 @@ const BLOCK_SIZE: u64 = 256 * 1024;
 /// Blocks of a WAL file in one read.
 const MAX_BLOCKS_PER_READ: u64 = 16;
 
-/// Far above etcd's request size limit: a longer record is corrupt.
+/// A longer record is corrupt: this is far above etcd's request size limit.
 const MAX_RECORD_SIZE: usize = 64 * 1024 * 1024;
 
 /// The part of a member's log that its next start replays.
@@ -34,7 +34,7 @@ pub(crate) struct WalTail<'a> {
     pub applied: RaftIndex,
 }
 
-/// Records the v2 entries of every member that answers.
+/// Records the v2 entries of every member that responds.
 pub(crate) async fn look_up(observation: &mut Observation, hosts: &BTreeMap<MemberName, Result<Host, String>>) {
     let each = observation.inventory.members.iter_mut().map(async |view| {
         let host = hosts.get(&view.name)?.as_ref().ok()?;
@@ -52,7 +52,7 @@ pub(crate) async fn look_up(observation: &mut Observation, hosts: &BTreeMap<Memb
     join_all(each).await;
 }
 
-/// The v2 entries in the tail. `None` if the tail is unreadable, incomplete or larger than `limit`.
+/// Returns the v2 entries in the tail, or `None` if the tail is unreadable, incomplete or larger than `limit`.
 pub(crate) async fn v2_entries(host: &Host, tail: &WalTail<'_>, limit: Bytes) -> Option<V2Entries> {
     let dir = tail.wal_dir.map_or_else(|| format!("{}/member/wal", tail.data_dir), str::to_owned);
     let listing = output_of(host, "ls", &["--", &format!("{dir}/")]).await?;
@@ -91,7 +91,8 @@ async fn output_of(host: &Host, program: &str, args: &[&str]) -> Option<Vec<u8>>
     None
 }
 
-/// The files that hold `index` and all later entries, in order. A file is named `SEQUENCE-FIRST_INDEX.wal`, in hexadecimal.
+/// Returns the files that hold `index` and all later entries, in order. A file is named `SEQUENCE-FIRST_INDEX.wal`, in
+/// hexadecimal.
 fn files_from(listing: &str, index: RaftIndex) -> Vec<&str> {
     let mut files: Vec<(u64, u64, &str)> = listing
         .lines()

@@ -1,4 +1,4 @@
-//! Anew: members that would not be what they were after their next start.
+//! Checks that starting a member would not lose its data, form a new cluster, or upgrade the cluster by accident.
 
 use crate::knowledge::{Feature, Knowledge};
 use crate::plan::checks::findings::{Findings, Words};
@@ -8,10 +8,10 @@ use crate::plan::steps::settings::at_start;
 use crate::plan::survey::{Standing, Survey, Surveyed};
 use crate::spec::model::{Cluster, Toggle};
 
-/// For the one start of a recovery: the member makes a cluster of its own, and the others are none of it.
+/// The option for a single start during recovery. It makes the member form a new cluster without the others.
 const FORCE: &str = "force-new-cluster";
 
-/// Refuses where a start would make another cluster, or lose what a member holds.
+/// Refuses if starting a member would form a new cluster or lose its data.
 pub fn check(survey: &Survey<'_>, findings: &mut Findings) {
     for member in &survey.members {
         forced(member, findings);
@@ -19,8 +19,9 @@ pub fn check(survey: &Survey<'_>, findings: &mut Findings) {
     }
 }
 
-/// The note of a rollback or restore lies beside a data directory, and is seen also where a host has come up without the disk that was
-/// mounted there. To go on would fill the folder below it, and leave the disk half done for its next mount.
+/// Refuses if a member's data disk is no longer mounted. The marker file of a rollback or restore is next to the data
+/// directory, so it is still visible without the disk. Continuing would write under the mount point and leave the disk
+/// itself half replaced.
 pub fn disks_still_there(survey: &Survey<'_>, note: &Replacement, findings: &mut Findings) {
     for (name, noted) in note.members.iter().filter(|(_, noted)| noted.was_mount_point) {
         let Some(member) = survey.member(name) else { continue };
@@ -34,42 +35,58 @@ pub fn disks_still_there(survey: &Survey<'_>, note: &Replacement, findings: &mut
             PlanRule::MemberHasData,
             Some(member.view),
             Words {
-                seen: format!("a disk was mounted at {} when run {run} began, and none is now", noted.data_dir),
-                must: "what was begun on a member's disk is finished on it: else it comes back half done with its next mount".to_owned(),
-                fix: format!("stop {name}, mount its disk, and run this again; where the disk is lost, `quorate restore -anew BACKUP`"),
+                seen: format!(
+                    "a disk was mounted at {} when run {run} started, but none is mounted now",
+                    noted.data_dir
+                ),
+                must: "a replacement must finish on the disk that it started on, or half-replaced data reappears when \
+                     that disk is mounted"
+                    .to_owned(),
+                fix: format!(
+                    "stop {name}, mount its disk, and run this command again. If the disk is lost, run `quorate \
+                     restore -anew BACKUP`"
+                ),
             },
             None,
         );
     }
 }
 
-/// All members had their new data when a rollback or restore was cut off: refuses where one has it no more. Started so, it would make an
-/// empty cluster with others like it.
+/// Refuses if a member has lost the new data that an interrupted rollback or restore had already given to all members.
+/// Several such members would form an empty cluster when started.
 pub fn replaced_data_there(survey: &Survey<'_>, note: &Replacement, findings: &mut Findings) {
     for member in &survey.members {
         let Some(data) = member.facts().map(|facts| &facts.data_dir) else { continue };
         let is = match (data.has_member, data.lacks_log) {
             (false, _) => "is no member data",
-            (true, true) if member.etcd().is_none() => "is data without its log",
-            (true, _) if data.not_put_in_place => "is other data",
-            (true, _) if is_behind_its_copy(member, survey, note) => "is less than its rollback point held",
+            (true, true) if member.etcd().is_none() => "is data without a WAL",
+            (true, _) if data.not_put_in_place => "is different data",
+            (true, _) if is_behind_its_copy(member, survey, note) => "is older data than its rollback point had",
             (true, _) => continue,
         };
         findings.refuse(
             PlanRule::MemberHasData,
             Some(member.view),
             Words {
-                seen: format!("{} had its data from run {}, and now there {is} in {}", member.view.name, note.id.as_deref().unwrap_or("?"), data.path),
-                must: "a member is started on the data that was put in place: without, it begins a new, empty cluster".to_owned(),
-                fix: "stop all members, see that the disks with their data and their logs are mounted, and run this again; where the \
-                      data is lost, `quorate restore -anew BACKUP`".to_owned(),
+                seen: format!(
+                    "{} received its data in run {}, but now there {is} in {}",
+                    member.view.name,
+                    note.id.as_deref().unwrap_or("?"),
+                    data.path
+                ),
+                must: "a member must start on the data that the run installed, or it forms a new, empty cluster"
+                    .to_owned(),
+                fix: "stop all members, check that their data and WAL disks are mounted, and run this command again. \
+                     If the data is lost, run `quorate restore -anew BACKUP`"
+                    .to_owned(),
             },
             None,
         );
     }
 }
 
-/// A leader has all that was committed when the copies were taken, unless its host has started it without the disk of its log.
+/// Returns whether the member leads with a raft index below that of its rollback point. A leader has every entry that
+/// was committed when the copies were taken, unless it was started without its WAL disk.
 fn is_behind_its_copy(member: &Surveyed<'_>, survey: &Survey<'_>, note: &Replacement) -> bool {
     let name = &member.view.name;
     let indexes = || {
@@ -80,7 +97,7 @@ fn is_behind_its_copy(member: &Surveyed<'_>, survey: &Survey<'_>, note: &Replace
     survey.leader() == Some(name) && indexes().is_some_and(|(now, then)| now < then)
 }
 
-/// Refuses where a start would make a cluster of one member.
+/// Refuses if the member would start with `force-new-cluster`.
 pub fn forced(member: &Surveyed<'_>, findings: &mut Findings) {
     let Some(facts) = member.facts() else { return };
     let is_off = |value: &str| matches!(value.to_ascii_lowercase().as_str(), "false" | "f" | "0");
@@ -92,15 +109,18 @@ pub fn forced(member: &Surveyed<'_>, findings: &mut Findings) {
         PlanRule::NoForcedCluster,
         Some(member.view),
         Words {
-            seen: format!("{} would be started with {FORCE}, as for a recovery", member.view.name),
-            must: "a member stays in its cluster when it is started: with that option it makes one of its own, alone, and the \
-                   others lose what they hold"
+            seen: format!("{} is configured to start with {FORCE}, which is only for recovery", member.view.name),
+            must: "a member must stay in its cluster when it starts; with this option it forms a new cluster by \
+                 itself, and the other members' data is lost"
                 .to_owned(),
             fix: if facts.started_by_other {
                 // Only the options of the running process are known, so the refusal stays until a restart.
-                format!("take {FORCE} out of its configuration, then restart it by hand: its unit does not start etcd directly")
+                format!(
+                    "remove {FORCE} from its configuration, then restart it by hand, because its unit does not start \
+                     etcd directly"
+                )
             } else {
-                format!("take {FORCE} out of its configuration; nobody has to be restarted for that")
+                format!("remove {FORCE} from its configuration; no restart is needed")
             },
         },
         None,
@@ -117,19 +137,18 @@ fn without_log(member: &Surveyed<'_>, findings: &mut Findings) {
         PlanRule::LogThere,
         Some(member.view),
         Words {
-            seen: format!("{} has data in {}, and no log in {place}", member.view.name, data.path),
-            must: "a member is started with the log that belongs to its data: without, it begins a new one, and with it a new \
-                   cluster"
+            seen: format!("{} has data in {}, but no WAL in {place}", member.view.name, data.path),
+            must: "a member must start with the WAL that belongs to its data, or it starts a new WAL and a new cluster"
                 .to_owned(),
-            fix: "see whether the disk with the log is mounted; where it is lost, `quorate restore BACKUP`".to_owned(),
+            fix: "check that the WAL disk is mounted. If the WAL is lost, run `quorate restore BACKUP`".to_owned(),
         },
         None,
     );
 }
 
-/// Refuses where members that are all down would be started on a newer minor than their cluster is at, and no run of ours has put
-/// it there: there is neither a backup of before nor a way back. As long as one of them is at the cluster's own minor, the cluster
-/// stays there.
+/// Refuses to start a fully stopped cluster on a newer minor version than its data, unless quorate installed the
+/// binaries. That would be an upgrade without a backup or a rollback. One member on the cluster's own minor version is
+/// enough to hold the cluster version back.
 pub fn above_their_data(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge, findings: &mut Findings) {
     let holds_back = |member: &Surveyed<'_>| {
         let facts = member.facts()?;
@@ -144,7 +163,7 @@ pub fn above_their_data(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Know
         let Some(binary) = &facts.binary.version else { continue };
         let data = &facts.data_dir;
         let Some(was) = data.log_ends.max(data.log_begins).filter(|was| binary.minor() > *was) else { continue };
-        // Of newer versions the log does not say it in words that are looked for.
+        // Newer versions do not record the cluster version in the WAL in the form that the probe searches for.
         if !knowledge.features(binary).has(Feature::ClusterVersionInV2Store) {
             continue;
         }
@@ -159,14 +178,14 @@ pub fn above_their_data(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Know
             Some(member.view),
             Words {
                 seen: format!(
-                    "{} has the data of a cluster at {was}, and its binary, {}, is {binary}",
+                    "{} has data from cluster version {was}, but its binary {} is {binary}",
                     member.view.name, facts.binary.path
                 ),
-                must: "a cluster is upgraded while it serves, one minor after the other: started as they are, all members would \
-                       take it there at once, with no backup and no way back"
+                must: "a cluster must be upgraded while it is serving, one minor version at a time; starting all \
+                     members on these binaries would upgrade it at once, with no backup and no rollback"
                     .to_owned(),
                 fix: format!(
-                    "put the etcd of {was} back at that path on each host, declare that version and apply, which starts the \
+                    "restore etcd {was} at that path on each host, declare that version, and apply to start the \
                      members; then declare {binary}"
                 ),
             },

@@ -1,4 +1,4 @@
-//! `ETCD_UNSUPPORTED_ARCH` for members that already exist. A member may lack it after running a version that supports its
+//! Checks `ETCD_UNSUPPORTED_ARCH` for existing members. A member may lack it after running a version that supports its
 //! architecture, or a distribution's patched build.
 
 use crate::knowledge::Knowledge;
@@ -18,7 +18,7 @@ pub const ARCH_VARIABLE: &str = "ETCD_UNSUPPORTED_ARCH";
 /// The variable's name among a member's options.
 const OPTION: &str = "unsupported-arch";
 
-/// The architecture, if `version` needs the variable on this host and a start with `facts` would not have it.
+/// Returns the architecture, if `version` needs the variable on this host and a start with `facts` would not set it.
 fn missing<'a>(
     member: &Surveyed<'a>,
     facts: &MemberFacts,
@@ -61,7 +61,7 @@ fn arch_override(member: &Surveyed<'_>, arch: &str) -> Option<(SettingsFile, Fil
 
 /// Refuses to upgrade or downgrade a member that would not start, after any rewrite that the spec allows.
 pub fn check_rung(cluster: &Cluster, way: &Way, member: &Surveyed<'_>, knowledge: &Knowledge, findings: &mut Findings) {
-    // Without this, the rewrite would be worked out for every member of every plan.
+    // Return early, to avoid computing the rewrite for every member of every plan.
     let Some(arch) = member.facts().and_then(|facts| missing(member, &at_start(facts), &way.to, knowledge)) else {
         return;
     };
@@ -70,8 +70,11 @@ pub fn check_rung(cluster: &Cluster, way: &Way, member: &Surveyed<'_>, knowledge
         return;
     }
     let could_rewrite = cluster.rollout.settings == SettingsPolicy::Keep && arch_override(member, arch).is_some();
-    let or_rewrite =
-        if could_rewrite { "; or set settings = \"rewrite\" in the `rollout` block, and quorate adds it" } else { "" };
+    let or_rewrite = if could_rewrite {
+        "; or set settings = \"rewrite\" in the `rollout` block to have quorate add it"
+    } else {
+        ""
+    };
     refuse(member, (&way.to, arch), or_rewrite, findings);
 }
 

@@ -1,4 +1,5 @@
-//! A config file of which two versions read different keys: etcd passes over the others without a word, and no flag parser reads it.
+//! Checks config file keys that one version reads and the other does not. etcd silently ignores unknown keys, because
+//! the file does not go through the flag parser.
 
 use crate::knowledge::{ConfigRule, ConfigRuleKind, Knowledge};
 use crate::observe::inventory::{MemberFacts, OptionFact, OptionSource};
@@ -10,8 +11,8 @@ use crate::settings::{line_to_write, type_wanted};
 use crate::spec::model::Cluster;
 use crate::units::Version;
 
-/// Tells of entries that have no effect, lose it, or get one; refuses the last two where the entry decides who is let in. `facts` are
-/// those that the member is started with on `to`.
+/// Warns about config file entries that have no effect, lose their effect, or gain one. The last two are refused if the
+/// entry controls access. `facts` describes the member as it will start on `to`.
 pub fn check(
     cluster: &Cluster,
     (member, facts): (&Surveyed<'_>, &MemberFacts),
@@ -39,27 +40,29 @@ pub fn check(
             (false, true) if cluster.settings.contains_key(&option.name) => continue,
             (false, false) if facts.option(&option.name).is_some() => continue,
             (false, true) => (
-                format!("{present} ignores it, and with {to} it takes effect"),
+                format!("{present} ignores it, but it takes effect in {to}"),
                 Some(format!(
-                    "take it out, which needs no restart; once {to} runs, see whom it would lock out, and set it again"
+                    "remove it (no restart is needed); once {to} is running, check which clients or peers it would \
+                     lock out, then set it again"
                 )),
             ),
             (true, false) => (
-                format!("{present} reads it, and {to} ignores it there"),
+                format!("{present} reads it, but {to} ignores it there"),
                 Some(
-                    "start the member by arguments instead of its config file; or take it out, to do without it"
+                    "configure the member with arguments instead of a config file, or remove the option if you do \
+                     not need it"
                         .to_owned(),
                 ),
             ),
             (false, false) => {
                 let line = line_to_write(&option.name, &option.value, to, knowledge);
-                (line.map_or_else(|why| why, |line| format!("etcd ignores it there: it reads {line}")), None)
+                (line.map_or_else(|why| why, |line| format!("etcd ignores it there and expects {line}")), None)
             }
         };
         let seen = format!("{} is set {}; {what}", option.name, place(option, member));
         match guards.zip(fix) {
             Some((guards, fix)) => {
-                let must = format!("who is let in does not change unasked. {guards}");
+                let must = format!("a version change must not silently change access control. {guards}");
                 findings.refuse(PlanRule::OptionThatGuards, Some(member.view), Words { seen, must, fix }, None);
             }
             None => findings.warn(PlanRule::OptionWithoutEffect, Some(&member.view.name), seen, None),
@@ -67,7 +70,7 @@ pub fn check(
     }
 }
 
-/// What a key that is no option's guards in a version.
+/// Returns what `key` protects in `version`, for a config key that has no corresponding flag.
 fn guarded_by<'k>(key: &str, version: &'k Version, knowledge: &'k Knowledge) -> Option<&'k str> {
     knowledge.config_rules(version).find_map(|rule| match &rule.rule {
         ConfigRuleKind::ConfigKeysGuard { keys } if keys.iter().any(|known| known == key) => {
@@ -77,7 +80,8 @@ fn guarded_by<'k>(key: &str, version: &'k Version, knowledge: &'k Knowledge) -> 
     })
 }
 
-/// That a member runs with an entry says nothing of its type where its version passes it over.
+/// Checks the type of an entry that `to` is the first to read. The running version ignores the entry, so it has never
+/// validated the type.
 fn newly_read(
     option: &OptionFact,
     member: &Surveyed<'_>,
@@ -96,10 +100,10 @@ fn newly_read(
         PlanRule::ConfigValueType,
         Some(member.view),
         Words {
-            seen: format!("{} is of type {is}, set {}; {present} ignores it", flag.key(), place(option, member)),
-            must: format!("{to} reads it, and ends at its start unless it is {wanted}"),
+            seen: format!("{} has type {is} and is set {}; {present} ignores it", flag.key(), place(option, member)),
+            must: format!("the value must be {wanted}, or {to} exits at startup"),
             fix: format!(
-                "write {}, or take it out; the member need not be restarted for that",
+                "write {}, or remove it; no restart is needed",
                 line.unwrap_or_else(|| format!("it as {wanted}"))
             ),
         },
@@ -107,7 +111,7 @@ fn newly_read(
     );
 }
 
-/// Those of these keys that stand in a member's config file with nothing behind them.
+/// Returns the `keys` that appear in the member's config file without a value.
 pub fn without_value<'f>(facts: &'f MemberFacts, keys: &'f [String]) -> impl Iterator<Item = &'f String> {
     facts.options.iter().filter_map(|option| match &option.source {
         OptionSource::ConfigFile { key, yaml_type } if yaml_type == "null" && keys.contains(key) => Some(key),
@@ -115,7 +119,7 @@ pub fn without_value<'f>(facts: &'f MemberFacts, keys: &'f [String]) -> impl Ite
     })
 }
 
-/// The switch that a rule of the version to come turns off for a member that has it on with `from`.
+/// Returns the option that a rule of the target version turns off, if the member has it on under `from`.
 pub fn goes_off<'r>(rule: &'r ConfigRule, facts: &MemberFacts, from: &Version) -> Option<&'r str> {
     let ConfigRuleKind::OffInConfigFile { option } = &rule.rule else { return None };
     let is_named = facts.options.iter().any(|set| {

@@ -1,4 +1,5 @@
-//! Options that the spec declares, looked at by themselves: would etcd start with them? By `modules/etcd`: flags and config rules.
+//! Checks that etcd would start with the options declared in the spec, using only the flags and config rules in
+//! `modules/etcd`.
 
 use std::collections::BTreeMap;
 
@@ -10,13 +11,13 @@ use crate::settings::{FEATURE_GATES, gates, older_form};
 use crate::spec::Takes;
 use crate::units::{Span, Version};
 
-/// What a version would not start with.
+/// A declared option that would keep a version from starting.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Slip {
     pub option: String,
-    /// The option with its value, where that is what is wrong.
+    /// The option, with its value if the value is the problem.
     pub seen: String,
-    /// For `explain`.
+    /// The rule name, for `explain`.
     pub rule: String,
     pub must: String,
     pub fix: String,
@@ -28,7 +29,7 @@ impl RuleName for &Slip {
     }
 }
 
-/// What of declared options ends the version at its start.
+/// Returns the declared options that would make `version` exit at startup.
 #[must_use]
 pub fn slips(settings: &BTreeMap<String, String>, version: &Version, knowledge: &Knowledge) -> Vec<Slip> {
     let unknown = settings.iter().filter_map(|(option, value)| {
@@ -53,14 +54,14 @@ pub fn slips(settings: &BTreeMap<String, String>, version: &Version, knowledge: 
                 ),
                 rule: rule.fact.name.clone(),
                 must: rule.fact.what.clone(),
-                fix: rule.fact.fix.clone().unwrap_or_else(|| "correct it, or take it out".to_owned()),
+                fix: rule.fact.fix.clone().unwrap_or_else(|| "correct or remove the option".to_owned()),
             });
         }
     }
     slips
 }
 
-/// A new member is started with the declared options.
+/// Checks all declared options, because a new member starts with all of them.
 pub fn check_all(
     settings: &BTreeMap<String, String>,
     version: &Version,
@@ -73,7 +74,7 @@ pub fn check_all(
     }
 }
 
-/// A declared option that the version would not start with.
+/// Refuses a declared option that `version` does not recognize.
 pub fn refuse_setting(
     (option, value): (&str, &str),
     version: &Version,
@@ -86,8 +87,8 @@ pub fn refuse_setting(
     }
 }
 
-/// Options whose value alone breaks a rule, whatever else there is about the member; with each, what is wrong where the value does not
-/// show it.
+/// Returns the options whose value alone violates `rule`, each with an explanation if the value does not make the
+/// problem obvious.
 pub fn wrong_values<'r, 'v>(
     rule: &'r ConfigRuleKind,
     value: impl Fn(&str) -> Option<&'v str>,
@@ -97,10 +98,10 @@ pub fn wrong_values<'r, 'v>(
     match rule {
         ConfigRuleKind::UrlHostsAreIps { options } => wrong_hosts(options, value, |host| {
             (host != "localhost" && host.parse::<std::net::IpAddr>().is_err())
-                .then(|| format!("\"{host}\" is no IP address"))
+                .then(|| format!("\"{host}\" is not an IP address"))
         }),
         ConfigRuleKind::UrlsHaveHosts { options } => {
-            wrong_hosts(options, value, |host| host.is_empty().then(|| "a URL without a host".to_owned()))
+            wrong_hosts(options, value, |host| host.is_empty().then(|| "a URL has no host".to_owned()))
         }
         ConfigRuleKind::ValueRefused { option, values, .. } => {
             one(option, value(option).is_some_and(|value| values.iter().any(|refused| refused == value)))
@@ -138,7 +139,7 @@ pub fn wrong_values<'r, 'v>(
 const HEARTBEAT: &str = "heartbeat-interval";
 const ELECTION: &str = "election-timeout";
 
-/// What the version has against a declared option that it does not know, and what to do. `None`: it knows it.
+/// Returns the problem and the hint for a declared option that `version` does not recognize, or `None` if it does.
 #[must_use]
 pub fn unknown_setting(
     (option, value): (&str, &str),
@@ -151,8 +152,8 @@ pub fn unknown_setting(
     let (since, fix) = match knowledge.flag_state(option, version) {
         FlagState::Absent { gone_after, comes_with, instead, .. } => {
             let since = match (gone_after, &comes_with) {
-                (Some(last), _) => format!(" (last known to {last})"),
-                (None, Some(first)) => format!(" (it comes with {first})"),
+                (Some(last), _) => format!(" (last supported in {last})"),
+                (None, Some(first)) => format!(" (added in {first})"),
                 (None, None) => String::new(),
             };
             let is_known = |name: &str| knowledge.has_flag(name, version);
@@ -175,17 +176,17 @@ pub fn unknown_setting(
                 parts?.first().map(|(name, value)| format!("{name} = \"{value}\""))
             };
             let instead = newer.or_else(|| older().filter(|_| comes_with.is_some()));
-            // An empty text is as good as none.
+            // An empty value counts as unset.
             let fix = match (instead.filter(|_| !value.trim().is_empty()), comes_with) {
-                (Some(instead), _) => format!("declare {instead} in its place"),
-                (None, Some(first)) => format!("take it out until the cluster is at {first}"),
-                (None, None) => "take it out".to_owned(),
+                (Some(instead), _) => format!("declare {instead} instead"),
+                (None, Some(first)) => format!("remove it until the cluster runs {first}"),
+                (None, None) => "remove it".to_owned(),
             };
             (since, fix)
         }
-        _ => (String::new(), "correct its name, or take it out".to_owned()),
+        _ => (String::new(), "correct its name, or remove it".to_owned()),
     };
-    Some((format!("{version} does not know this option{since}: it would exit with code 2"), fix))
+    Some((format!("{version} does not recognize this option{since} and would exit with code 2"), fix))
 }
 
 fn election_timeout(heartbeat: Option<u64>, election: Option<u64>, heartbeats: u32, at_most: Span) -> Option<String> {

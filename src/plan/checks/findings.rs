@@ -1,11 +1,11 @@
-//! What the checks found: refusals, warnings, and what came out well. All of it, not the first only.
+//! The results of the checks: all refusals, warnings and passes, not only the first.
 
 use crate::observe::inventory::MemberView;
 use crate::plan::model::{Check, CheckOutcome, Note, Refusal};
 use crate::plan::rules::RuleName;
 use crate::units::{MemberName, one_line};
 
-/// Collects while the planner looks.
+/// Collects the results of the checks during planning.
 #[derive(Debug, Default)]
 pub struct Findings {
     pub refusals: Vec<Refusal>,
@@ -13,7 +13,7 @@ pub struct Findings {
     pub warnings: Vec<Note>,
 }
 
-/// The words of a refusal, in the order in which a person reads them.
+/// The text of a refusal, in display order: what was observed, what is expected, and the fix.
 pub struct Words {
     pub seen: String,
     pub must: String,
@@ -27,10 +27,10 @@ impl Words {
     }
 }
 
-/// `m1 is`, `m1 and m2 are`.
+/// Joins names with the matching verb form: `m1 is`, `m1 and m2 are`.
 pub fn whom(names: &[MemberName], one: &str, many: &str) -> String {
     match names {
-        [] => format!("nobody {one}"),
+        [] => format!("no member {one}"),
         [only] => format!("{only} {one}"),
         [most @ .., last] => {
             let most: Vec<&str> = most.iter().map(MemberName::as_str).collect();
@@ -62,10 +62,10 @@ impl Findings {
         }
     }
 
-    /// Adds to the refusal at `place` what quorate would do about it, if it were allowed to.
+    /// Appends to a refusal, by index, the change that quorate would make if the spec allowed it.
     pub fn propose(&mut self, place: usize, instead: &str, diff: impl Iterator<Item = String>) {
         if let Some(refusal) = self.refusals.get_mut(place) {
-            // It goes on the sentence.
+            // The addition continues the sentence.
             refusal.fix.truncate(refusal.fix.trim_end_matches('.').len());
             refusal.fix.push_str(instead);
             refusal.diff.extend(diff);

@@ -1,4 +1,4 @@
-//! Health: is the cluster, as it is now, one that may be touched? Every answer is a check or a refusal.
+//! Checks that the cluster is healthy enough to change. Each result is a passed check or a refusal.
 
 use std::collections::BTreeSet;
 
@@ -12,10 +12,10 @@ use crate::plan::survey::{Standing, Survey, Surveyed};
 use crate::spec::model::Cluster;
 use crate::units::{Bytes, ClusterId, MemberId, MemberName};
 
-/// A database at this share of its quota is too near to the NOSPACE alarm to begin.
+/// A database at this percentage of its quota is too close to a NOSPACE alarm to start a run.
 pub const QUOTA_SHARE_PERCENT: u64 = 95;
 
-/// Checks everything that must hold of the cluster as a whole.
+/// Runs all cluster-wide checks.
 pub fn check(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge, findings: &mut Findings) {
     reachable(survey, findings);
     answering(cluster, survey, findings);
@@ -27,12 +27,13 @@ pub fn check(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge, find
     member_list::check(cluster, survey, findings);
     let led = leader(survey, findings);
     let free_of_alarms = alarms(survey, findings);
-    // Without a leader, and from 3.3 on with an alarm, members say that they are not healthy: that is no news then.
-    // What could not be asked for counts as unhealthy too, and has its own refusal.
+    // Members report unhealthy when there is no leader, and from 3.3 on when an alarm is active, so that would only
+    // repeat a refusal. A denied request also counts as unhealthy and has its own refusal.
     if led && free_of_alarms && let_in {
         healthy(survey, findings);
     } else if !survey.anybody_serves() && survey.stopped().next().is_some() && survey.voters_out_of_sight() > 0 {
-        // Who could not be asked is refused for, and may serve well. That others are down would not be told at all.
+        // Members that could not be queried have their own refusals and may be healthy. Without this, the stopped
+        // members would not be reported at all.
         findings.later(PlanRule::MembersHealthy, format!("down: {}", started_first(survey)));
     }
     quota(survey, knowledge, findings);
@@ -47,9 +48,11 @@ fn reachable(survey: &Survey<'_>, findings: &mut Findings) {
                 Some(member.view),
                 Words {
                     seen: why.to_owned(),
-                    must: "every host of the cluster can be looked at: a gate cannot hold on what nobody sees"
+                    must: "every host of the cluster must be reachable, because a gate cannot pass for a host that \
+                         cannot be observed"
                         .to_owned(),
-                    fix: "make the host reachable by `ssh` as the spec says, then plan again".to_owned(),
+                    fix: "make the host reachable over `ssh` with the spec's connection settings, then plan again"
+                        .to_owned(),
                 }
                 .with_hints(&member.view.failure.hints),
                 None,
@@ -58,7 +61,8 @@ fn reachable(survey: &Survey<'_>, findings: &mut Findings) {
     }
 }
 
-/// Whether every member that answers lets us ask for all that a run asks for. Silent ones have their reason elsewhere.
+/// Checks that every responding member authorizes all requests that a run makes, and returns whether they do.
+/// Unresponsive members are reported elsewhere.
 pub fn let_in(survey: &Survey<'_>, findings: &mut Findings) -> bool {
     let mut all = true;
     for member in &survey.members {
@@ -69,10 +73,10 @@ pub fn let_in(survey: &Survey<'_>, findings: &mut Findings) -> bool {
             Some(member.view),
             Words {
                 seen: seen.to_owned(),
-                must: "the members let quorate ask for everything that the run will ask for: what is denied in the \
-                       middle of it would stop it there"
+                must: "quorate must be authorized for every request of the run, because a denied request would stop \
+                     the run partway"
                     .to_owned(),
-                fix: "set `user` and `password` in the `client` block, of a user with the role root".to_owned(),
+                fix: "set `user` and `password` in the `client` block to a user with the root role".to_owned(),
             }
             .with_hints(hints),
             None,
@@ -92,8 +96,8 @@ fn answering(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Findings) {
                 PlanRule::MemberAsked,
                 Some(member.view),
                 Words {
-                    seen: format!("the process of {} runs, and {why}", member.view.name),
-                    must: "every member that runs can be asked how it is".to_owned(),
+                    seen: format!("the process of {} is running, but {why}", member.view.name),
+                    must: "quorate must be able to query every running member".to_owned(),
                     fix: cure_of_not_asked(member).to_owned(),
                 },
                 None,
@@ -112,8 +116,8 @@ fn answering(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Findings) {
                 Some(member.view),
                 Words {
                     seen: not_recognized(cluster, host),
-                    must: "each declared member of a cluster that exists is on its host: a new, empty member is never \
-                           put in place of an old one"
+                    must: "each declared member of an existing cluster must be on its host; quorate never creates an \
+                         empty member in place of an existing one"
                         .to_owned(),
                     fix: advice::for_unreadable_member(host).unwrap_or_else(|| where_it_may_be(cluster, host)),
                 },
@@ -123,15 +127,13 @@ fn answering(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Findings) {
                 PlanRule::MemberHasData,
                 Some(member.view),
                 Words {
-                    seen: format!("configured, with no member data in {}", facts.data_dir.path),
-                    must: "a member that is to be upgraded has its data: started without, it would be a stranger to \
-                           its cluster"
+                    seen: format!("the member is configured, but has no data in {}", facts.data_dir.path),
+                    must: "a member must have its data to be upgraded; without it, it could not rejoin its cluster"
                         .to_owned(),
-                    fix:
-                        "find where its data went (another data-dir? a disk not mounted?) before anything is started; \
-                          where a creation failed and it has never run: undo what was changed in the spec since and \
-                          apply again, or remove by hand what that creation made on the hosts"
-                            .to_owned(),
+                    fix: "find its data before starting anything: check data-dir, and check that its disk is mounted. \
+                         If the member has never run because a creation failed, revert any spec changes made since \
+                         and apply again, or remove by hand what that creation left on the hosts"
+                        .to_owned(),
                 },
                 None,
             ),
@@ -140,19 +142,19 @@ fn answering(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Findings) {
     }
 }
 
-/// What to do about a member that could not be asked, by the reason why.
+/// Returns the hint for a member that could not be queried, based on the reason.
 pub(crate) fn cure_of_not_asked(member: &Surveyed<'_>) -> &'static str {
     if member.view.failure.kind == FailureKind::FileMissing {
-        "correct the path (in the `client` block, where it has one), or put the file there"
+        "correct the path (in the `client` block, if it is set there), or create the file"
     } else if member.host().is_some_and(|host| host.unprivileged) {
-        "let quorate read the file (`become = \"sudo\"` in the `connection` block), or give the `client` block a certificate \
-         of its own"
+        "give quorate read access to the file (`become = \"sudo\"` in the `connection` block), or set a dedicated \
+         certificate in the `client` block"
     } else {
         "correct that file or URL, in the member's configuration or in the `client` block"
     }
 }
 
-/// What on the hosts looks like etcd, where no declared member is found on any of them: nothing new is put beside it.
+/// Refuses if no declared member was found but a host has traces of etcd, so that nothing new is created next to them.
 pub(in crate::plan) fn hosts_empty(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Findings) {
     for member in &survey.members {
         let Standing::Absent { host } = member.standing else { continue };
@@ -165,15 +167,16 @@ pub(in crate::plan) fn hosts_empty(cluster: &Cluster, survey: &Survey<'_>, findi
             Words {
                 seen: not_recognized(cluster, host),
                 must: if !cluster.runtime.is_managed() {
-                    "`adopt = true` takes over the members that the declared unit runs".to_owned()
+                    "with `adopt = true`, the declared unit must be the one that runs the member".to_owned()
                 } else {
-                    "a cluster is created only where nothing of etcd is: a new, empty member is never put in place of \
-                     an old one"
+                    "a cluster is created only on hosts with no trace of etcd; quorate never creates an empty member \
+                     in place of an existing one"
                         .to_owned()
                 },
                 fix: advice::for_unreadable_member(host).unwrap_or_else(|| {
-                    "if this is the member, correct the `runtime` block (`unit`, `adopt`, `dir`) or the member's own `unit` or `data_dir` \
-                      so that it is found; if it is of no use any more, remove it by hand; a copy that is to be kept, pack it"
+                    "if this is the member, correct the `runtime` block (`unit`, `adopt`, `dir`) or the member's own \
+                     `unit` or `data_dir`. If it is no longer needed, remove it by hand. If it is a copy that you \
+                     want to keep, pack it into an archive"
                         .to_owned()
                 }),
             },
@@ -185,9 +188,9 @@ pub(in crate::plan) fn hosts_empty(cluster: &Cluster, survey: &Survey<'_>, findi
 fn not_recognized(cluster: &Cluster, host: &HostFacts) -> String {
     let found = in_the_way(cluster, host);
     let mut seen = if found.is_empty() {
-        "no unit, no process and no data directory of this member".to_owned()
+        "found no unit, process or data directory for this member".to_owned()
     } else {
-        format!("the member is not found, but there is {}", found.join(", and "))
+        format!("the member was not found, but the host has {}", found.join(", and "))
     };
     if !cluster.runtime.is_managed() {
         if let Some(missing) = host.service().and_then(|service| service.describe_missing()) {
@@ -207,39 +210,42 @@ fn where_it_may_be(cluster: &Cluster, host: &HostFacts) -> String {
     let units: BTreeSet<&str> = host.processes.iter().filter_map(|process| process.unit.as_deref()).collect();
     if let ([unit], true) = (units.iter().collect::<Vec<_>>().as_slice(), !cluster.runtime.is_managed()) {
         return format!(
-            "where that is the member, say unit = \"{unit}\" in the `runtime` block; where members run under different units, \
-             each in its `member` block"
+            "if that is the member, set unit = \"{unit}\" in the `runtime` block, or in its `member` block if \
+             members run under different units"
         );
     }
-    "check the member's address, and the `runtime` block (unit name, folder); where members run under different units, each \
-     `member` block may have its own `unit`; adding members is not what a version change does"
+    "check the member's address and the `runtime` block (unit name, directory). If members run under different \
+     units, set `unit` in each `member` block. A version change does not add members"
         .to_owned()
 }
 
 fn silent(survey: &Survey<'_>, view: &MemberView, (why, facts): (&str, &MemberFacts)) -> Words {
-    let mut seen = format!("the process of {} runs and etcd does not answer: {why}", view.name);
+    let mut seen = format!("the process of {} is running, but etcd does not respond: {why}", view.name);
     let mut fix = format!(
-        "see its log; check listen-client-urls ({}) and the `client` block of the spec",
+        "check its log, its listen-client-urls ({}) and the `client` block of the spec",
         facts.option("listen-client-urls").map_or("not set", |option| option.value.as_str())
     );
-    // One that comes back with what it had before the others were restored looks for peers that are no more.
+    // A member that returns with its data from before a restore tries to reach a cluster that no longer exists.
     if let (Some(own), Some(live)) = (facts.data_dir.cluster_id, survey.cluster_id())
         && own != live
     {
-        seen.push_str(&format!("; its data is of cluster {own}, and the members that serve are of cluster {live}"));
+        seen.push_str(&format!(
+            "; its data belongs to cluster {own}, but the serving members belong to cluster {live}"
+        ));
         FOREIGN_DATA.clone_into(&mut fix);
     }
-    Words { seen, must: "a running member answers on its client URL".to_owned(), fix }.with_hints(&view.failure.hints)
+    Words { seen, must: "a running member must respond on its client URL".to_owned(), fix }
+        .with_hints(&view.failure.hints)
 }
 
-/// What to do about a member with data of another cluster.
-const FOREIGN_DATA: &str = "find the member's own data directory and put it in place, or correct `data-dir`; if its data is lost, \
-                            take the member off the cluster and add it again, empty";
+/// The hint for a member that has another cluster's data.
+const FOREIGN_DATA: &str = "find and restore the member's own data directory, or correct `data-dir`. If its data is lost, remove the member \
+     from the cluster and add it again with an empty data directory";
 
-/// Members that serve under one id, each for itself.
+/// Describes members that run separate clusters under the same member ID.
 pub fn apart(names: &[&str], one: &EtcdFacts) -> String {
     format!(
-        "{} are no cluster together: each runs a cluster of its own, and is member {} there ({})",
+        "{} do not form one cluster: each runs its own cluster as member {} ({})",
         crate::spec::listed(names.iter().copied()),
         one.member_id,
         match one.members.len() {
@@ -249,11 +255,12 @@ pub fn apart(names: &[&str], one: &EtcdFacts) -> String {
     )
 }
 
-/// What to do about it.
-pub const NEVER_JOINED: &str = "where a package started them when it was installed and they hold nothing: remove that package and its data \
-                                directory, then quorate creates the cluster; where one of them holds your data, declare that one alone";
+/// The hint for members that run separate clusters.
+pub const NEVER_JOINED: &str = "if a package started them on install and they hold no data, remove the package and its data directory so that \
+     quorate can create the cluster. If one of them holds your data, declare only that member";
 
-/// Whether all that serve belong to one cluster. What is done to a cluster must not be done to a member of another.
+/// Checks that all serving members belong to one cluster, and returns whether they do. A run must never touch a member
+/// of another cluster.
 pub fn one_cluster(survey: &Survey<'_>, findings: &mut Findings) -> bool {
     let namesakes = survey.namesakes();
     if let Some((_, first)) = namesakes.first() {
@@ -263,7 +270,7 @@ pub fn one_cluster(survey: &Survey<'_>, findings: &mut Findings) -> bool {
             None,
             Words {
                 seen: apart(&names, first),
-                must: "all declared members belong to one cluster".to_owned(),
+                must: "all declared members must belong to the same cluster".to_owned(),
                 fix: NEVER_JOINED.to_owned(),
             },
             None,
@@ -280,9 +287,9 @@ pub fn one_cluster(survey: &Survey<'_>, findings: &mut Findings) -> bool {
         None,
         Words {
             seen: each.join(", "),
-            must: "all declared members belong to one cluster".to_owned(),
-            fix: "check the addresses in the spec; where they are right, stop the member that was started on the data of \
-                  another cluster, and find its own data"
+            must: "all declared members must belong to the same cluster".to_owned(),
+            fix: "check the addresses in the spec. If they are right, stop the member that was started on another \
+                 cluster's data, and find its own data"
                 .to_owned(),
         },
         None,
@@ -290,7 +297,7 @@ pub fn one_cluster(survey: &Survey<'_>, findings: &mut Findings) -> bool {
     false
 }
 
-/// Whether members that are down, and would be started, have data of their own: not a copy of another one's, and not its data.
+/// Checks that each stopped member has its own data, not another member's or a copy of it.
 fn data_of_own(survey: &Survey<'_>, findings: &mut Findings) {
     let owner = |member: &Surveyed<'_>| {
         let of_data = member.facts().and_then(|facts| facts.data_dir.member_id);
@@ -314,10 +321,12 @@ fn data_of_own(survey: &Survey<'_>, findings: &mut Findings) {
             PlanRule::DataOfOneCluster,
             Some(member.view),
             Words {
-                seen: format!("{name} is down, and its data is that of {other} (member {id})"),
-                must: "a member is started on its own data: two with the same id shut each other out".to_owned(),
+                seen: format!("{name} is down, and its data belongs to {other} (member {id})"),
+                must: "a member must start on its own data, because two members with the same ID lock each other out"
+                    .to_owned(),
                 fix: format!(
-                    "put the data of {name} back in its place; where it is gone, remove {name} from the cluster and add it anew, empty"
+                    "restore the data of {name}. If it is lost, remove {name} from the cluster and add it again with \
+                     an empty data directory"
                 ),
             },
             None,
@@ -325,7 +334,7 @@ fn data_of_own(survey: &Survey<'_>, findings: &mut Findings) {
     }
 }
 
-/// Where nobody serves who could tell, a rollback point beside the data does: it says of which member it is.
+/// Returns the member ID recorded in the member's rollback points, which is available even if no member is serving.
 fn id_by_points(member: &Surveyed<'_>) -> Option<MemberId> {
     let data = &member.facts()?.data_dir;
     let is_its_own =
@@ -333,7 +342,8 @@ fn id_by_points(member: &Surveyed<'_>) -> Option<MemberId> {
     data.rollback_points.iter().find(is_its_own)?.member_id
 }
 
-/// Whether members that are down, and would be started, have data of the cluster that serves; where none serves, of one.
+/// Checks that the data of stopped members belongs to the serving cluster, or to a single cluster if no member is
+/// serving.
 pub fn data_of_one_cluster(survey: &Survey<'_>, findings: &mut Findings) {
     data_of_own(survey, findings);
     let of_data = survey.stopped().filter_map(|member| Some((member.view, member.facts()?.data_dir.cluster_id?)));
@@ -343,16 +353,16 @@ pub fn data_of_one_cluster(survey: &Survey<'_>, findings: &mut Findings) {
     if of_data.iter().all(|(_, id)| *id == expected) {
         return;
     }
-    let each = of_data.iter().map(|(view, id)| format!("{} is down, and its data is of cluster {id}", view.name));
-    let serving = serves.map(|id| format!("the members that serve are of cluster {id}"));
+    let each = of_data.iter().map(|(view, id)| format!("{} is down, and its data belongs to cluster {id}", view.name));
+    let serving = serves.map(|id| format!("the serving members belong to cluster {id}"));
     findings.refuse(
         PlanRule::DataOfOneCluster,
         None,
         Words {
             seen: serving.into_iter().chain(each).collect::<Vec<_>>().join("; "),
             must:
-                "a member is started on data of its own cluster: on that of another one it would serve old or foreign \
-                   keys to clients, or not come up"
+                "a member must start on its own cluster's data, or it would serve stale or wrong keys to clients, or \
+                 fail to start"
                     .to_owned(),
             fix: FOREIGN_DATA.to_owned(),
         },
@@ -360,13 +370,13 @@ pub fn data_of_one_cluster(survey: &Survey<'_>, findings: &mut Findings) {
     );
 }
 
-/// Whether all that serve see one leader.
+/// Checks that all serving members report the same leader, and returns whether they do.
 fn leader(survey: &Survey<'_>, findings: &mut Findings) -> bool {
     if !survey.anybody_serves() {
         return false;
     }
     if let Some(leader) = survey.leader() {
-        findings.pass(PlanRule::OneLeader, format!("all members see {leader} as leader"));
+        findings.pass(PlanRule::OneLeader, format!("all members report {leader} as the leader"));
         return true;
     }
     let serving = survey.serving_voters().count();
@@ -375,14 +385,14 @@ fn leader(survey: &Survey<'_>, findings: &mut Findings) -> bool {
         findings.later(
             PlanRule::OneLeader,
             format!(
-                "{serving} of {} voters serve, which is no quorum and no leader: {} started first, all at once",
+                "{serving} of {} voters up, so there is no quorum and no leader: {} started first, all at once",
                 survey.voters(),
                 whom(&down, "is", "are")
             ),
         );
         return false;
     }
-    // All see one that was not seen itself: that has a refusal of its own, unless it is down.
+    // All members report a leader that could not be observed. That member has its own refusal, unless it is stopped.
     let agreed = survey.agreed(|etcd| etcd.leader).flatten();
     if agreed.is_some_and(|id| !is_down(id, survey)) && !findings.refusals.is_empty() {
         return true;
@@ -391,7 +401,7 @@ fn leader(survey: &Survey<'_>, findings: &mut Findings) -> bool {
         .serving()
         .map(|(view, etcd)| {
             let sees = etcd.leader.map_or_else(|| "no leader".to_owned(), |id| called(id, survey));
-            format!("{} sees {sees}", view.name)
+            format!("{} reports {sees}", view.name)
         })
         .collect();
     findings.refuse(
@@ -399,11 +409,11 @@ fn leader(survey: &Survey<'_>, findings: &mut Findings) -> bool {
         None,
         Words {
             seen: format!("{}{}", views.join(", "), down(survey)),
-            must: "all members see one leader, and it is a declared member that serves".to_owned(),
+            must: "all members must report the same leader, which must be a declared member that is serving".to_owned(),
             fix: if down(survey).is_empty() {
-                "wait for the election to end; if it does not, check the network between the peers".to_owned()
+                "wait for the election to finish; if it does not, check the network between the peers".to_owned()
             } else {
-                "start the members that are down (their data is there), then plan again".to_owned()
+                "start the stopped members (they have their data), then plan again".to_owned()
             },
         },
         None,
@@ -433,9 +443,9 @@ fn healthy(survey: &Survey<'_>, findings: &mut Findings) {
                 PlanRule::MembersHealthy,
                 Some(view),
                 Words {
-                    seen: format!("{} says it is not healthy: {said}", view.name),
-                    must: "all members are healthy before one is stopped".to_owned(),
-                    fix: "see its log, bring it to health, then plan again".to_owned(),
+                    seen: format!("{} reports that it is unhealthy: {said}", view.name),
+                    must: "all members must be healthy before one is stopped".to_owned(),
+                    fix: "check its log, fix the cause, then plan again".to_owned(),
                 },
                 None,
             ),
@@ -450,7 +460,7 @@ fn healthy(survey: &Survey<'_>, findings: &mut Findings) {
     }
 }
 
-/// Who is down, and why where that is known.
+/// Lists the stopped members, with the reason that each exited if it is known.
 fn started_first(survey: &Survey<'_>) -> String {
     let down: Vec<MemberName> = survey.stopped().map(|member| member.view.name.clone()).collect();
     let why = |member: Surveyed<'_>| Some(format!("; {}: {}", member.view.name, member.host()?.ended.as_ref()?));
@@ -458,17 +468,17 @@ fn started_first(survey: &Survey<'_>) -> String {
     format!("{} started first{why}", whom(&down, "is", "are"))
 }
 
-/// By which no writes are taken: a member has used up its space.
+/// The alarm that etcd raises when a member exceeds its quota. It blocks all writes.
 pub(crate) const NO_SPACE: &str = "NOSPACE";
 
-/// What to do about an alarm of this kind.
+/// Returns the hint for an alarm of this kind.
 pub(crate) fn cure_of_alarm(kind: &str) -> &'static str {
     match kind {
         NO_SPACE => {
-            "compact, defragment each member, then `etcdctl alarm disarm`; after that raise quota-backend-bytes if needed"
+            "compact, defragment each member, and run `etcdctl alarm disarm`; then raise quota-backend-bytes if needed"
         }
-        "CORRUPT" => "find the member whose data differs (HashKV), replace it, then `etcdctl alarm disarm`",
-        _ => "find its cause, then `etcdctl alarm disarm`",
+        "CORRUPT" => "find the member whose data differs (HashKV), replace it, then run `etcdctl alarm disarm`",
+        _ => "fix the cause, then run `etcdctl alarm disarm`",
     }
 }
 
@@ -483,7 +493,7 @@ fn alarms(survey: &Survey<'_>, findings: &mut Findings) -> bool {
             survey.members.iter().find(|member| member.view.name.as_str() == about).map(|member| member.view),
             Words {
                 seen: format!("alarm {} on {about}", alarm.kind),
-                must: "no alarm is raised when a rung begins".to_owned(),
+                must: "no alarm may be active when a rung starts".to_owned(),
                 fix: fix.to_owned(),
             },
             None,
@@ -500,7 +510,7 @@ fn quota(survey: &Survey<'_>, knowledge: &Knowledge, findings: &mut Findings) {
             continue;
         };
         let set = facts.option(&flag.name).map(|option| option.value.as_str());
-        // Below zero there is none.
+        // A negative value disables the quota.
         let Some(quota) = flag.effective(set, &etcd.server_version).and_then(|quota| quota.trim().parse().ok()) else {
             continue;
         };
@@ -517,7 +527,7 @@ fn quota(survey: &Survey<'_>, knowledge: &Knowledge, findings: &mut Findings) {
                         member.view.name,
                         u128::from(size.0) * 100 / u128::from(quota.0.max(1))
                     ),
-                    must: format!("the database is below {QUOTA_SHARE_PERCENT} % of its quota"),
+                    must: format!("the database must be below {QUOTA_SHARE_PERCENT} % of its quota"),
                     fix: "compact and defragment, or raise quota-backend-bytes, before the upgrade".to_owned(),
                 },
                 None,
@@ -549,9 +559,9 @@ fn equal_data(survey: &Survey<'_>, findings: &mut Findings) {
         None,
         Words {
             seen: format!("HashKV at revision {} differs: {}", first.revision, each.join(", ")),
-            must: "all members hold the same data".to_owned(),
-            fix: "find the member that is wrong and replace it (remove, add with an empty data directory) before the \
-                  version changes"
+            must: "all members must hold the same data".to_owned(),
+            fix: "before changing the version, find the inconsistent member and replace it (remove it, then add it \
+                 with an empty data directory)"
                 .to_owned(),
         },
         None,

@@ -1,4 +1,4 @@
-//! Hosts: is the way each member is run one that can be stopped and started safely?
+//! Checks that each member is run in a way that can be stopped and started safely.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -23,7 +23,7 @@ pub fn check(cluster: &Cluster, survey: &Survey<'_>, way: &Way, knowledge: &Know
     let before = findings.refusals.len();
     let has_own_units = cluster.members.iter().any(|member| member.unit.is_some());
     for member in &survey.members {
-        // A member that is done is not touched again.
+        // A member that is already upgraded is not touched again.
         if way.left.contains(&member.view.name) {
             binary(member, findings);
             binary_of_others(member, findings);
@@ -31,7 +31,7 @@ pub fn check(cluster: &Cluster, survey: &Survey<'_>, way: &Way, knowledge: &Know
             restart::check(member, findings);
             architecture::check_rung(cluster, way, member, knowledge, findings);
         }
-        // To look each up among a thousand takes a while.
+        // A lookup for each member is slow with a thousand members.
         let runtime = match has_own_units {
             true => Cow::Owned(cluster.runtime_of(&member.view.name)),
             false => Cow::Borrowed(&cluster.runtime),
@@ -44,13 +44,13 @@ pub fn check(cluster: &Cluster, survey: &Survey<'_>, way: &Way, knowledge: &Know
         |member: &&Surveyed<'_>| member.facts().is_some_and(|facts| facts.binary.version.as_ref() != Some(&way.to));
     packages::warn_package_owned(survey.members.iter().filter(is_replaced), findings);
     if findings.refusals.len() == before {
-        findings.pass(PlanRule::HostsReady, "units or processes found, certificates hold");
+        findings.pass(PlanRule::HostsReady, "units or processes found, certificates valid");
     }
 }
 
-/// What the spec declares of members that exist, held against what they have.
+/// Compares the spec's declarations with the configuration of the existing members.
 pub fn check_declared(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge, findings: &mut Findings) {
-    // What the declared version would not start with is a slip of the spec; so is a name that is not known, and that nobody has.
+    // An option is a mistake in the spec if the declared version rejects it, or if it is unknown and no member has it.
     let has = |option: &str| {
         survey.members.iter().any(|member| member.facts().is_some_and(|facts| facts.option(option).is_some()))
     };
@@ -76,7 +76,7 @@ pub(crate) fn election_timeout(member: &Surveyed<'_>, knowledge: &Knowledge) -> 
     Duration::from_millis(value.and_then(|value| value.trim().parse().ok()).unwrap_or_default())
 }
 
-/// What lies about the binary that changes, and stays as it is: people would find it at odds with the member.
+/// Warns if the binary's symlink target or directory name will no longer match the member's version.
 fn beside_the_binary(cluster: &Cluster, member: &Surveyed<'_>, findings: &mut Findings) {
     let (Some(facts), Some(etcd)) = (member.facts(), member.etcd()) else { return };
     let (present, declared, path) = (&etcd.server_version, &cluster.version, &facts.binary.path);
@@ -88,18 +88,18 @@ fn beside_the_binary(cluster: &Cluster, member: &Surveyed<'_>, findings: &mut Fi
     }
     if let Some(target) = &facts.binary.link_target {
         let new = layout::staged(&cluster.runtime, declared, "etcd");
-        let text = format!("{path} is a link to {target}: it will lead to {new}, and {target} stays as it is");
+        let text = format!("{path} is a symlink to {target}; it will point to {new}, and {target} is left unchanged");
         findings.warn(PlanRule::BinaryLink, Some(&member.view.name), text, None);
     } else if folder.contains(&present.to_string()) {
         let text = format!(
-            "the new binary goes to {file}, where the old one is: a folder that is named for {present}. To have one named for {declared}, let \
-             the unit start it from there first"
+            "the new binary replaces the old one at {file}, in a directory named after {present}. To use a directory \
+             named after {declared}, first have the unit start etcd from there"
         );
         findings.warn(PlanRule::BinaryFolder, Some(&member.view.name), text, None);
     }
 }
 
-/// Of all members at once: it is the same with each.
+/// Warns that etcdctl is not upgraded, with one warning for all members that share a path.
 fn etcdctl_stays(cluster: &Cluster, survey: &Survey<'_>, way: &Way, findings: &mut Findings) {
     let mut beside: BTreeMap<&str, Vec<MemberName>> = BTreeMap::new();
     for member in survey.members.iter().filter(|member| way.left.contains(&member.view.name)) {
@@ -111,7 +111,8 @@ fn etcdctl_stays(cluster: &Cluster, survey: &Survey<'_>, way: &Way, findings: &m
     }
     for (folder, members) in beside {
         let text = format!(
-            "{folder}/etcdctl stays at the version that {}: only what serves is changed. That of {} is in the release's archive",
+            "{folder}/etcdctl stays at the version that {} now, because quorate replaces only the server binary. The \
+             etcdctl for {} is in the release archive",
             whom(&members, "has", "have"),
             cluster.version
         );
@@ -119,20 +120,21 @@ fn etcdctl_stays(cluster: &Cluster, survey: &Survey<'_>, way: &Way, findings: &m
     }
 }
 
-/// What another etcd is started from as well: it comes up with the new version when it is started next.
+/// Warns if another etcd uses the member's binary, because it would run the new version at its next start.
 fn binary_of_others(member: &Surveyed<'_>, findings: &mut Findings) {
     let (Some(host), Some(facts)) = (member.host(), member.facts()) else { return };
     let path = &facts.binary.path;
-    // What a process runs is told without links, also without those among its folders.
+    // A process's executable path has all symlinks resolved, including those in its directories.
     let own = host.processes.iter().find(|process| process.is_declared_member).map(|process| &process.exe);
     let file = own.or(facts.binary.link_target.as_ref()).unwrap_or(path);
     let others = host.processes.iter().filter(|process| !process.is_declared_member && process.exe == *file);
-    let others: Vec<String> = others.map(|process| format!("pid {} (of {})", process.pid, process.owner())).collect();
+    let others: Vec<String> =
+        others.map(|process| format!("pid {} (belongs to {})", process.pid, process.owner())).collect();
     if !others.is_empty() {
         let text = format!(
-            "{path} on {} is run by {} as well, which is none of this cluster: when it is started next, it comes up with what is there \
-             then, which is the new version, or, where a member is put back, the old one again. Take both clusters up one right after the \
-             other, or give each a binary of its own",
+            "{path} on {} is also used by {}, which is not in this cluster. At its next start that etcd runs \
+             whichever binary is installed: the new version, or the old one after a rollback. Upgrade both clusters \
+             back to back, or give each its own binary",
             host.hostname,
             others.join(", ")
         );
@@ -140,7 +142,7 @@ fn binary_of_others(member: &Surveyed<'_>, findings: &mut Findings) {
     }
 }
 
-/// A member that runs on, while the file that it was started from is gone, does not come back from its next restart.
+/// Refuses if a running member's binary is missing from disk, because the member could not restart.
 fn binary_in_place(member: &Surveyed<'_>, findings: &mut Findings) {
     let (Standing::Serving { facts, .. } | Standing::Silent { facts, .. }) = member.standing else {
         return;
@@ -155,14 +157,17 @@ fn binary_in_place(member: &Surveyed<'_>, findings: &mut Findings) {
             Words {
                 seen: match facts.binary.path.as_str() {
                     "" => {
-                        format!("{} runs, and the account that quorate uses may not see which binary", member.view.name)
+                        format!(
+                            "{} is running, but quorate's account lacks permission to identify its binary",
+                            member.view.name
+                        )
                     }
                     path => format!(
-                        "{} runs, and the account that quorate uses may not look into the folder of its binary {path}",
+                        "{} is running, but quorate's account cannot access the directory of its binary {path}",
                         member.view.name
                     ),
                 },
-                must: "what a member is started from can be seen, and changed".to_owned(),
+                must: "quorate must be able to read and replace a member's binary".to_owned(),
                 fix: match member.host() {
                     Some(host) if host.unprivileged => advice::BECOME_ROOT.to_owned(),
                     _ => "find out what denies root access on that host (SELinux, a squashed NFS mount)".to_owned(),
@@ -174,36 +179,40 @@ fn binary_in_place(member: &Surveyed<'_>, findings: &mut Findings) {
     }
     let process = member.host().and_then(|host| host.processes.iter().find(|process| process.is_declared_member));
     let copy = process.map_or_else(
-        || "put the binary that it runs back at that path".to_owned(),
-        |process| format!("on that host, `cp /proc/{}/exe {}`, with the owner it had", process.pid, facts.binary.path),
+        || "restore the running binary at that path".to_owned(),
+        |process| {
+            format!(
+                "run `cp /proc/{}/exe {}` on that host and restore the file's owner",
+                process.pid, facts.binary.path
+            )
+        },
     );
     findings.refuse(
         PlanRule::BinaryOnDisk,
         Some(member.view),
         Words {
-            seen: format!("{} runs, and its binary {} is not there", member.view.name, facts.binary.path),
-            must: "the file that a member is started from is the one that it runs, or the one that is declared"
-                .to_owned(),
-            fix: format!("while it still runs: {copy}; then plan again"),
+            seen: format!("{} is running, but its binary {} is missing", member.view.name, facts.binary.path),
+            must: "the binary on disk must be the running one or the declared release".to_owned(),
+            fix: format!("while the member is still running, {copy}; then plan again"),
         },
         None,
     );
 }
 
-/// The size of a rollback point of a member: its data directory, and its WAL where that is elsewhere.
+/// Returns the size of a member's rollback point: its data directory, plus its WAL if that is stored elsewhere.
 pub fn rollback_point_size(facts: &MemberFacts) -> Bytes {
     let wal = facts.data_dir.wal_size.filter(|_| facts.data_dir.wal_dir.is_some()).unwrap_or_default();
     Bytes(facts.data_dir.size.0.saturating_add(wal.0))
 }
 
-/// Whether members leave rollback points: all of those that are to be changed, or none, since they are of use only all
-/// together.
+/// Returns whether rollback points are taken. Either all members to be changed take one or none does, because a
+/// rollback needs the full set.
 pub fn takes_rollback_points(cluster: &Cluster, survey: &Survey<'_>, way: &Way) -> Toggle {
     let wanted = cluster.rollback_points.enabled == Toggle::On && way.is_rung();
     if wanted && too_large_for_rollback_points(cluster, survey, way).is_empty() { Toggle::On } else { Toggle::Off }
 }
 
-/// Members whose data is above the limit of the spec, and how large it is.
+/// Returns the members whose data exceeds `rollback_points.max_size`, with their sizes.
 pub fn too_large_for_rollback_points<'s>(
     cluster: &Cluster,
     survey: &'s Survey<'_>,
@@ -215,7 +224,7 @@ pub fn too_large_for_rollback_points<'s>(
         .collect()
 }
 
-/// What would be started must be something that can be told: a member that is down is started on it.
+/// Checks that a stopped member's binary can be identified, because the member will be started on it.
 fn binary(member: &Surveyed<'_>, findings: &mut Findings) {
     let Standing::Stopped { facts } = member.standing else {
         return;
@@ -225,9 +234,12 @@ fn binary(member: &Surveyed<'_>, findings: &mut Findings) {
             PlanRule::MemberBinary,
             Some(member.view),
             Words {
-                seen: format!("{} is down, and {} is not there or does not run", member.view.name, facts.binary.path),
-                must: "the binary of a member that is down says its version: what wrote its data is known".to_owned(),
-                fix: "put the release there that the other members run, start the member, then plan again".to_owned(),
+                seen: format!("{} is down, and {} is missing or does not run", member.view.name, facts.binary.path),
+                must: "the binary of a stopped member must report its version, so that quorate knows which version \
+                     wrote its data"
+                    .to_owned(),
+                fix: "install the release that the other members run at that path, start the member, then plan again"
+                    .to_owned(),
             },
             None,
         );
@@ -254,7 +266,7 @@ fn options_declared(
         }
         let is = live.map_or_else(|| "not set".to_owned(), |value| format!("\"{value}\""));
         let as_told = if facts.is_guessed(name) {
-            ", as its unit says by now: what its process has, the account that quorate uses may not read"
+            ", according to its current unit (quorate's account cannot read the settings of the running process)"
         } else {
             ""
         };
@@ -262,7 +274,7 @@ fn options_declared(
             member.etcd().map(|etcd| &etcd.server_version).filter(|present| !knowledge.has_flag(name, present));
         let fix = match present {
             Some(present) => format!(
-                "take it out of `settings` until all members run {}: {present} does not know it",
+                "remove it from `settings` until all members run {}, because {present} does not recognize it",
                 cluster.version
             ),
             None => match facts
@@ -271,22 +283,23 @@ fn options_declared(
                 .map(|file| (file, line_to_write(name, declared, &cluster.version, knowledge)))
             {
                 Some((file, Ok(line))) => {
-                    format!("write {line} in {file} and restart the member, or take it out of `settings`")
+                    format!("write {line} in {file} and restart the member, or remove it from `settings`")
                 }
                 Some((_, Err(_))) => {
-                    "start the member by arguments instead of its config file, or take it out of `settings`".to_owned()
+                    "configure the member with arguments instead of a config file, or remove the option from \
+                     `settings`"
+                        .to_owned()
                 }
-                None => "set it where the member is configured and restart it, or take it out of `settings`".to_owned(),
+                None => "set it in the member's configuration and restart the member, or remove it from `settings`"
+                    .to_owned(),
             },
         };
         let instead = match why {
-            _ if is_place => " (with the data: it does not move by itself)".to_owned(),
-            Some(why) => format!(" (by hand: {why})"),
-            None => {
-                "; or say settings = \"rewrite\" in the `rollout` block: quorate then sets it, and restarts one member \
-                     after the other"
-                    .to_owned()
-            }
+            _ if is_place => " (move the data too; it is not moved automatically)".to_owned(),
+            Some(why) => format!(" (quorate cannot change it: {why})"),
+            None => "; or set settings = \"rewrite\" in the `rollout` block to have quorate set it and restart the \
+                 members one at a time"
+                .to_owned(),
         };
         findings.refuse(
             PlanRule::SettingsAsDeclared,
@@ -307,8 +320,8 @@ fn options_declared(
             Some(member.view),
             Words {
                 seen: format!("{} keeps its data in {actual}", member.view.name),
-                must: format!("the spec says data_dir = \"{wanted}\""),
-                fix: "correct data_dir in the spec, or leave it out".to_owned(),
+                must: format!("the spec sets data_dir = \"{wanted}\""),
+                fix: "correct data_dir in the spec, or remove it".to_owned(),
             },
             None,
         );
@@ -322,12 +335,12 @@ fn declared_data_dir<'c>(cluster: &'c Cluster, member: &Surveyed<'_>) -> Option<
 
 pub fn certificates(member: &Surveyed<'_>, findings: &mut Findings) {
     if let Some(facts) = member.facts() {
-        let fix = "put the files right (owner, mode, content), or correct the path";
+        let fix = "fix the files (owner, mode, content), or correct the path";
         certificates_hold(member.view, &facts.certificates, fix, findings);
     }
 }
 
-/// Of a member that is there, or is to be made. `fix`: what to do where one cannot be used.
+/// Checks the certificates of an existing or new member. `fix` is the hint for an unusable one.
 pub fn certificates_hold(view: &MemberView, certificates: &[CertificateFacts], fix: &str, findings: &mut Findings) {
     for certificate in certificates {
         if let Some(problem) = &certificate.problem {
@@ -336,7 +349,8 @@ pub fn certificates_hold(view: &MemberView, certificates: &[CertificateFacts], f
                 Some(view),
                 Words {
                     seen: format!("{} ({}): {problem}", certificate.path, certificate.option),
-                    must: "a member can read the certificates and keys that it uses, and they fit: else a restart would fail"
+                    must: "a member's certificates and keys must be readable and match each other, or it fails to \
+                         restart"
                         .to_owned(),
                     fix: fix.to_owned(),
                 },
@@ -351,7 +365,8 @@ pub fn certificates_hold(view: &MemberView, certificates: &[CertificateFacts], f
                         "{} ({}) is valid from {} to {}",
                         certificate.path, certificate.option, certificate.not_before, certificate.not_after
                     ),
-                    must: "certificates are valid now: a restarted member would not be let in by its peers".to_owned(),
+                    must: "certificates must be currently valid, or the member's peers reject it after a restart"
+                        .to_owned(),
                     fix: "renew the certificate first".to_owned(),
                 },
                 None,

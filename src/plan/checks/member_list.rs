@@ -1,4 +1,4 @@
-//! The member list: does the cluster consist of exactly the members that are declared, and do they go by their names?
+//! Checks that the cluster's member list matches the declared members and their names.
 
 use std::collections::BTreeSet;
 
@@ -15,9 +15,11 @@ pub fn check(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Findings) {
             PlanRule::MemberListAgreed,
             None,
             Words {
-                seen: format!("members answer different member lists: {}", lists(survey)),
-                must: "all members agree on who is a member".to_owned(),
-                fix: "wait for the change of membership in progress, or see which member is cut off".to_owned(),
+                seen: format!("members report different member lists: {}", lists(survey)),
+                must: "all members must report the same member list".to_owned(),
+                fix: "wait for the membership change to finish, or check whether a member is partitioned from the \
+                     others"
+                    .to_owned(),
             },
             None,
         );
@@ -46,7 +48,7 @@ fn lists(survey: &Survey<'_>) -> String {
     each.collect::<Vec<_>>().join("; ")
 }
 
-/// Most lists are the same to the letter.
+/// Returns whether all members report the same membership. Most lists are identical, so that is tested first.
 fn lists_agree(survey: &Survey<'_>) -> bool {
     let mut lists = survey.serving_together().map(|(_, etcd)| &etcd.members);
     let Some(first) = lists.next() else { return false };
@@ -60,7 +62,7 @@ fn identities(members: &[ListedMember]) -> BTreeSet<(u64, Vec<String>, bool)> {
 fn listed_member(listed: &ListedMember, all: &[ListedMember], survey: &Survey<'_>, findings: &mut Findings) {
     let urls = listed.peer_urls.join(",");
     let known = survey.name_of(listed.id);
-    // What is wrong with a declared member that does not serve is told by itself.
+    // A declared member that is not serving is reported separately.
     let is_it = |member: &Surveyed<'_>| {
         member.etcd().is_none() && member.entry_in(all).is_some_and(|entry| entry.id == listed.id)
     };
@@ -71,12 +73,12 @@ fn listed_member(listed: &ListedMember, all: &[ListedMember], survey: &Survey<'_
             None,
             Words {
                 seen: if listed.name.is_empty() {
-                    format!("member {} at {urls} is a learner, which has never started", listed.id)
+                    format!("member {} at {urls} is a learner that has never started", listed.id)
                 } else {
                     format!("member {} ({}) at {urls} is a learner", listed.id, listed.name)
                 },
-                must: "membership is settled before a version changes: no learner in the list".to_owned(),
-                fix: "promote it (`etcdctl member promote`) or remove it first".to_owned(),
+                must: "the member list must have no learners before the version changes".to_owned(),
+                fix: "promote the learner (`etcdctl member promote`) or remove it".to_owned(),
             },
             None,
         );
@@ -85,9 +87,9 @@ fn listed_member(listed: &ListedMember, all: &[ListedMember], survey: &Survey<'_
             PlanRule::MemberStarted,
             None,
             Words {
-                seen: format!("member {} at {urls} was added and has never started", listed.id),
-                must: "every member of the list has started: one that never answers keeps the cluster version from \
-                       moving, and counts against quorum"
+                seen: format!("member {} at {urls} was added but has never started", listed.id),
+                must: "every listed member must have started; one that never responds blocks the cluster version from \
+                     advancing and counts against quorum"
                     .to_owned(),
                 fix: format!("start it, or remove it with `etcdctl member remove {}`", listed.id),
             },
@@ -102,17 +104,17 @@ fn listed_member(listed: &ListedMember, all: &[ListedMember], survey: &Survey<'_
                     "the cluster has a member {} ({}) at {urls} that the spec does not declare",
                     listed.name, listed.id
                 ),
-                must: "the spec declares every member of the cluster: all must be upgraded, all are asked at each gate"
+                must: "the spec must declare every member, because all of them are upgraded and checked at each gate"
                     .to_owned(),
                 fix: if survey.has_quorum() {
                     format!(
-                        "add a member block for {}; or, if it is not to be a member any more, remove it from the cluster",
+                        "add a member block for {}, or remove it from the cluster if it should no longer be a member",
                         listed.name
                     )
                 } else {
                     format!(
-                        "add a member block for {}: nobody can be removed without a quorum. Or start the members that are down \
-                         by hand first, as their hosts do",
+                        "add a member block for {}. Removing it needs a quorum, so for that, first start the stopped \
+                         members by hand, the way their hosts normally do",
                         listed.name
                     )
                 },
@@ -122,7 +124,8 @@ fn listed_member(listed: &ListedMember, all: &[ListedMember], survey: &Survey<'_
     }
 }
 
-/// Which of the two is declared cannot be told; that there are two is told by itself.
+/// Returns whether another member has the same name. It is then unclear which one is declared, and the duplicate is
+/// reported separately.
 fn shares_its_name(listed: &ListedMember, all: &[ListedMember]) -> bool {
     all.iter().any(|other| other.id != listed.id && other.name == listed.name)
 }
@@ -140,8 +143,9 @@ fn duplicates(members: &[ListedMember], findings: &mut Findings) {
                         member.name,
                         with_name(members, &member.name)
                     ),
-                    must: "each member has a name of its own: which one a host runs could only be guessed".to_owned(),
-                    fix: "restart one of them with another --name".to_owned(),
+                    must: "each member must have a unique name, or quorate cannot tell which one a host runs"
+                        .to_owned(),
+                    fix: "restart one of them with a different --name".to_owned(),
                 },
                 None,
             );
@@ -149,7 +153,8 @@ fn duplicates(members: &[ListedMember], findings: &mut Findings) {
     }
 }
 
-/// Every step, message and instruction names a member by its label: under a wrong one the wrong host would be stopped.
+/// Checks that each block's label is the member's name in etcd. Steps, messages and hints identify members by label, so
+/// a wrong label could get the wrong host stopped.
 fn names(survey: &Survey<'_>, members: &[ListedMember], findings: &mut Findings) {
     for member in &survey.members {
         let view = member.view;
@@ -160,10 +165,11 @@ fn names(survey: &Survey<'_>, members: &[ListedMember], findings: &mut Findings)
         }
         let taken = survey.members.iter().any(|member| member.view.name.as_str() == own);
         let fix = if taken {
-            format!("{own} is another block of the spec: check the addresses of {} and {own}", view.name)
+            format!("the spec has another block labeled {own}, so check the addresses of {} and {own}", view.name)
         } else if let Err(wrong) = own.parse::<MemberName>() {
             format!(
-                "{wrong}: start the member with another --name (it changes nothing else), and label the block with that"
+                "{wrong}: restart the member with a different --name (this changes nothing else), and use that name \
+                 as the block's label"
             )
         } else {
             format!("label the block \"{own}\", or correct its address")
@@ -172,8 +178,8 @@ fn names(survey: &Survey<'_>, members: &[ListedMember], findings: &mut Findings)
             PlanRule::MemberNamed,
             Some(view),
             Words {
-                seen: format!("the member that the spec calls {} is {own} ({}) to etcd", view.name, listed.id),
-                must: "the label of a `member` block is the name that etcd knows the member by".to_owned(),
+                seen: format!("the member labeled {} in the spec is named {own} ({}) in etcd", view.name, listed.id),
+                must: "the label of a `member` block must be the member's name in etcd".to_owned(),
                 fix,
             },
             None,
@@ -198,9 +204,9 @@ fn missing(cluster: &Cluster, survey: &Survey<'_>, members: &[ListedMember], fin
                 Some(surveyed.view),
                 Words {
                     seen: format!("{} is not in the cluster's member list", declared.name),
-                    must: "every declared member is a member of the cluster".to_owned(),
-                    fix: "if it was removed on purpose, take it out of the spec; its data directory is of no use to \
-                          the cluster any more"
+                    must: "every declared member must be in the cluster's member list".to_owned(),
+                    fix: "if it was removed on purpose, remove it from the spec too; the cluster can no longer use \
+                         its data directory"
                         .to_owned(),
                 },
                 None,

@@ -1,9 +1,9 @@
 //! Declared settings that the declared version has made obsolete.
 //!
-//! A spec that describes a running cluster declares options that a later etcd renames or removes. With
-//! `settings = "rewrite"` the upgrade rewrites those options on the members, so the declaration must not block it, nor
-//! count as drift afterwards. A declaration is set aside only while every member agrees with it, in its old or its new
-//! form. It never causes a change, and a removed option that the members do not have is still refused as a mistake.
+//! A spec that describes a running cluster may declare options that a later etcd renames or removes. With `settings =
+//! "rewrite"` the upgrade rewrites those options on the members, so the declaration must not block the upgrade or count
+//! as drift afterward. A declaration is ignored only while every member matches it, in its old or new form. It never
+//! causes a change, and a removed option that the members do not have is still refused as a mistake.
 
 use std::borrow::Cow;
 
@@ -17,7 +17,7 @@ use crate::settings::{is_as_declared, live, substitute_value};
 use crate::spec::model::{Cluster, SettingsPolicy};
 use crate::units::Version;
 
-/// Whether `version` has removed the option, or has replaced this value of it with another.
+/// Returns whether `version` has removed the option, or replaced this value with another.
 #[must_use]
 pub fn is_obsolete(option: &str, value: &str, version: &Version, knowledge: &Knowledge) -> bool {
     matches!(knowledge.flag_state(option, version), FlagState::Absent { gone_after: Some(_), comes_with: None, .. })
@@ -58,7 +58,7 @@ pub fn set_aside<'c>(
     (current, warnings)
 }
 
-/// Whether the setting is in the member's config file, from which earlier versions read it and `version` does not.
+/// Returns whether the setting is in the member's config file, where earlier versions read it but `version` does not.
 fn is_no_longer_read(
     facts: &MemberFacts,
     (option, value): (&str, &str),
@@ -76,10 +76,10 @@ fn is_no_longer_read(
         && facts.options.iter().any(is_entry)
 }
 
-/// Whether the member runs with the setting, or with what an upgrade to `version` makes of it.
+/// Returns whether the member runs with the setting, or with its replacement in `version`.
 fn agrees(facts: &MemberFacts, (option, value): (&str, &str), version: &Version, knowledge: &Knowledge) -> bool {
     let has = |name: &str, value: &str| is_as_declared(name, live(facts, name, knowledge), value);
-    // The v2 API is turned off by a restart of its own, while the old version still knows the option.
+    // The v2 API is disabled in a separate restart, while the old version still recognizes the option.
     let enables_v2 = v2_content::option_that_serves(knowledge) == Some(option) && value != "false";
     if has(option, value) || enables_v2 {
         return true;
@@ -90,7 +90,7 @@ fn agrees(facts: &MemberFacts, (option, value): (&str, &str), version: &Version,
     }
 }
 
-/// The options that replace the setting in `version`. Empty if it is simply removed.
+/// Returns the options that replace the setting in `version`, or none if it was simply removed.
 fn successors(
     facts: &MemberFacts,
     (option, value): (&str, &str),

@@ -1,4 +1,4 @@
-//! Options: will the new binary take every option of every member? By `modules/etcd`: flags and config rules.
+//! Checks that the new binary accepts every option of every member, using the flags and config rules in `modules/etcd`.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -18,7 +18,7 @@ use crate::settings::{FEATURE_GATES, Rewrite, Unfit, gates, line_to_write, older
 use crate::spec::model::{Cluster, SettingsPolicy};
 use crate::units::Version;
 
-/// Checks the members that are not done yet.
+/// Checks the members that have not been changed yet.
 pub fn check(cluster: &Cluster, way: &Way, members: &[Surveyed<'_>], knowledge: &Knowledge, findings: &mut Findings) {
     let before = findings.refusals.len();
     let mut options = 0;
@@ -43,23 +43,27 @@ pub fn check(cluster: &Cluster, way: &Way, members: &[Surveyed<'_>], knowledge: 
             !remaining.refusals.iter().any(|other| other.rule == refusal.rule && other.seen == refusal.seen)
         };
         if let Some((place, change)) = (first..findings.refusals.len()).rfind(is_resolved).zip(rewritten.change) {
-            let instead = "; or say settings = \"rewrite\" in the `rollout` block: quorate then changes the file as shown, as \
-                           part of the member's step, and back with it";
+            let instead = "; or set settings = \"rewrite\" in the `rollout` block to have quorate edit the file as shown \
+                 during the member's step, and revert the edit on rollback";
             findings.propose(place, instead, change.diff());
         }
     }
     if findings.refusals.len() == before && options > 0 {
-        findings.pass(FactRule::OptionsAccepted, format!("{options} options of all members are known to {}", way.to));
+        findings.pass(
+            FactRule::OptionsAccepted,
+            format!("{options} options across all members are recognized by {}", way.to),
+        );
         if members.iter().any(|member| upgrade::is_to_change(member, way)) {
             findings.later(
                 FactRule::OptionsAccepted,
-                format!("the flag parser of {} is asked before the first stop", way.to),
+                format!("the options are tested against the flag parser of {} before any member is stopped", way.to),
             );
         }
     }
 }
 
-/// Checks the options that the member would start with, after `rewritten` if given. Returns their number.
+/// Checks the options that the member would start with, after applying `rewritten` if given. Returns the number of
+/// options.
 fn check_member(
     (cluster, way, knowledge): (&Cluster, &Way, &Knowledge),
     member: &Surveyed<'_>,
@@ -78,7 +82,11 @@ fn check_member(
     }
     if let Some(change) = rewritten.and_then(|rewrite| rewrite.change.as_ref()) {
         let files: Vec<&str> = change.files.iter().map(|file| file.path.as_str()).collect();
-        let text = format!("{} of {} is changed in its step, which shows how", files.join(" and "), member.view.name);
+        let text = format!(
+            "{} of {} is edited in the member's step, which shows the diff",
+            files.join(" and "),
+            member.view.name
+        );
         findings.pass(PlanRule::SettingsRewritten, text);
     }
     for rule in knowledge.config_rules(&way.to) {
@@ -89,7 +97,7 @@ fn check_member(
             violations((cluster, way, knowledge), rule, member, &settings::at_start(facts))
         };
         for broken in broken {
-            // No member runs with it yet, so the spec introduces it.
+            // The member does not have this violation yet, so the spec introduces it.
             let is_declared = rewritten.is_some() && !before.contains(&broken);
             report(rule, &broken, is_declared, (way, member, &at_start), findings);
         }
@@ -97,8 +105,8 @@ fn check_member(
     at_start.options.len()
 }
 
-/// Whether the binary that a member had before starts with its config file as it is now. The flag parser, which is asked before
-/// the first stop, does not read that file.
+/// Checks that the member's previous binary would start with its current config file. The flag parser test before the
+/// first stop does not read that file.
 pub fn check_file(member: &Surveyed<'_>, back_to: &Version, knowledge: &Knowledge, findings: &mut Findings) {
     let Some(facts) = member.facts().map(settings::at_start) else { return };
     for rule in knowledge.config_rules(back_to).filter(|rule| rule.effect == Effect::Exits) {
@@ -118,7 +126,7 @@ pub fn check_file(member: &Surveyed<'_>, back_to: &Version, knowledge: &Knowledg
     }
 }
 
-/// Why quorate does not rewrite it.
+/// Returns why quorate cannot rewrite the option, if it cannot.
 fn why_it_stays<'r>(option: &OptionFact, rewrite: &'r Rewrite) -> Option<&'r str> {
     let is_it = |unfit: &&Unfit| unfit.option == option.name && unfit.source == option.source;
     rewrite.unfit.iter().find(is_it).map(|unfit| unfit.why.as_str())
@@ -142,19 +150,20 @@ fn flag(
     else {
         return;
     };
-    // An empty one is as good as none, as in etcd's own sample of a config file. As an argument it ends the server all the same.
+    // An empty value counts as unset, as in etcd's sample config file. An empty argument still makes the server exit.
     let is_empty = option.value.trim().is_empty();
     if is_empty && option.source != OptionSource::Argument {
         return;
     }
-    // An option that the running version does not know either has no effect today: nothing changes with the rung.
+    // If the running version does not recognize the option either, it already has no effect and the rung changes
+    // nothing.
     let known_today = member.etcd().is_none_or(|etcd| {
         !matches!(knowledge.flag_state(&option.name, &etcd.server_version), FlagState::Absent { .. })
     });
     let place = place(option, member);
     let since = match (gone_after, comes_with.filter(|_| way.goes_down())) {
-        (_, Some(first)) => format!(" (it comes with {first})"),
-        (Some(last), None) => format!(" (last known to {last})"),
+        (_, Some(first)) => format!(" (added in {first})"),
+        (Some(last), None) => format!(" (last supported in {last})"),
         (None, None) => String::new(),
     };
     let unguarded = guards.filter(|_| !guarded_otherwise(option, instead, facts));
@@ -170,13 +179,14 @@ fn flag(
     let advice = advice
         .filter(|_| !way.goes_down())
         .map_or_else(String::new, |advice| format!(" ({})", advice.trim_end_matches('.')));
-    let stays = stays.map_or_else(String::new, |why| format!(" (by hand: {why})"));
+    let stays = stays.map_or_else(String::new, |why| format!(" (quorate cannot change it: {why})"));
     let then = if knowledge.flag(&option.name).is_some_and(|flag| flag.stays_on) {
         format!(
-            "leave the member running until its upgrade ({present} does not start without it once it had it), and plan again"
+            "do not restart the member before its upgrade ({present} does not start without this option once it has \
+             used it), and plan again"
         )
     } else {
-        format!("restart the member while it runs {present}, then plan again")
+        format!("restart the member on {present}, then plan again")
     };
     match option.source {
         OptionSource::Argument => findings.refuse(
@@ -184,7 +194,7 @@ fn flag(
             Some(member.view),
             Words {
                 seen: format!("--{} is set {place}", option.name),
-                must: format!("{} does not know this option{since}: it would exit with code 2", way.to),
+                must: format!("{} does not recognize this option{since} and would exit with code 2", way.to),
                 fix: format!("{instead}{advice}{stays}; {then}"),
             },
             None,
@@ -196,7 +206,7 @@ fn flag(
                 Words {
                     seen: format!("{} is set {place}", option.name),
                     must: format!(
-                        "{} does not know this option{since} and ignores it without a word. {}",
+                        "{} does not recognize this option{since} and silently ignores it. {}",
                         way.to,
                         unguarded.unwrap_or_default()
                     ),
@@ -209,7 +219,7 @@ fn flag(
             PlanRule::OptionWithoutEffect,
             Some(&member.view.name),
             format!(
-                "{} is set {place}; {} does not know it{since} and ignores it without a word: {instead}{advice}{stays}",
+                "{} is set {place}; {} does not recognize it{since} and silently ignores it: {instead}{advice}{stays}",
                 option.name, way.to
             ),
             None,
@@ -218,7 +228,7 @@ fn flag(
     }
 }
 
-/// Whether what takes the option's place is set beside it already, to the same effect.
+/// Returns whether the option's replacement is already set to an equivalent value.
 fn guarded_otherwise(option: &OptionFact, instead: Option<&Replacement>, facts: &MemberFacts) -> bool {
     let Some(Replacement::Options { set, .. }) = instead else { return false };
     set.iter().all(|(name, value)| {
@@ -227,8 +237,8 @@ fn guarded_otherwise(option: &OptionFact, instead: Option<&Replacement>, facts: 
     })
 }
 
-/// What to do about an option that the version to come does not know. What takes its place may be unknown to the version that
-/// runs: a member that was restarted with it would not come up.
+/// Returns the hint for an option that the target version does not recognize. The running version may not recognize the
+/// replacement, and a member restarted with it would fail to start.
 fn mend(
     option: &OptionFact,
     other: &[(String, String)],
@@ -252,17 +262,17 @@ fn mend(
     if other.iter().all(|(name, _)| takes(name)) {
         format!("write {text} instead")
     } else {
-        format!("remove it ({present} does not take {text}: write that once {to} runs)")
+        format!("remove it ({present} does not accept {text}, so add that once {to} is running)")
     }
 }
 
-/// What a member runs when the rung begins.
+/// Returns the member's version at the start of the rung.
 fn present<'a>(member: &Surveyed<'a>, way: &'a Way) -> &'a Version {
     let runs = member.etcd().map(|etcd| &etcd.server_version);
     runs.or_else(|| member.facts()?.binary.version.as_ref()).unwrap_or(&way.from)
 }
 
-/// What a newer version has in the place of an option that is gone.
+/// Returns the options that replace a removed option in a newer version.
 pub(in crate::plan) fn newer_form(
     option: &OptionFact,
     instead: Option<&Replacement>,
@@ -291,7 +301,7 @@ pub fn place(option: &OptionFact, member: &Surveyed<'_>) -> String {
         OptionSource::Environment => format!("in the environment of {}", member.view.name),
         OptionSource::ConfigFile { key, .. } => {
             let file = member.facts().and_then(|facts| facts.config_file.as_deref()).unwrap_or("its config file");
-            format!("as {key} in {file} of {}", member.view.name)
+            format!("as {key} in {file} on {}", member.view.name)
         }
     }
 }
@@ -316,19 +326,21 @@ fn report(
             Words {
                 seen: broken.to_owned(),
                 must: match rule.versions.since(&way.to) {
-                    Some(since) if !rule.versions.is_all() => format!("from {since} on: {}", fact.what),
+                    Some(since) if !rule.versions.is_all() => format!("since {since}: {}", fact.what),
                     _ => fact.what.clone(),
                 },
                 fix: match (&fact.fix, instead) {
-                    _ if is_declared => "correct it in `settings` of the spec: no member runs with that yet".to_owned(),
+                    _ if is_declared => {
+                        "correct it in the spec's `settings`; no member runs with that value yet".to_owned()
+                    }
                     (_, Some(instead)) => instead,
                     (Some(fix), None) => fix.clone(),
-                    (None, None) => "change it while the member still runs its present version".to_owned(),
+                    (None, None) => "change it while the member still runs its current version".to_owned(),
                 },
             },
             source.as_deref(),
         ),
-        // What holds for the running version as well is nothing that the rung brings.
+        // A rule that also applies to the running version is not introduced by this rung.
         Effect::TakesAnother | Effect::Warns if !rule.versions.contains(&way.from) => {
             findings.warn(fact, Some(&member.view.name), format!("{broken}. {}", fact.what), source.as_deref());
         }
@@ -336,20 +348,20 @@ fn report(
     }
 }
 
-/// What to write where a gate is set that the version does not know.
+/// Returns the hint for feature gates that the target version does not recognize.
 fn known_gates(set: &OptionFact, known: &[String]) -> String {
     let left: Vec<String> = gates(&set.value)
         .filter(|(gate, _)| known.iter().any(|known| known == gate))
         .map(|(gate, value)| format!("{gate}={value}"))
         .collect();
     let write = match left.as_slice() {
-        [] => format!("take {FEATURE_GATES} out"),
+        [] => format!("remove {FEATURE_GATES}"),
         left => format!("write {FEATURE_GATES}={} instead", left.join(",")),
     };
-    format!("{write}, while the member still runs its present version, and restart it; then plan again")
+    format!("{write}, restart the member on its current version, then plan again")
 }
 
-/// What in a member's configuration breaks a rule; one sentence each.
+/// Returns one sentence for each violation of `rule` in the member's configuration.
 fn violations(
     (cluster, way, knowledge): (&Cluster, &Way, &Knowledge),
     rule: &ConfigRule,
@@ -374,18 +386,20 @@ fn violations(
             config_types(facts, keys, *yaml_type).map(|(key, is)| of_type(key, is, member)).collect()
         }
         ConfigRuleKind::ConfigKeysHaveValues { keys } => config_keys::without_value(facts, keys)
-            .map(|key| format!("{key} stands without a value in the config file of {name}"))
+            .map(|key| format!("{key} has no value in the config file of {name}"))
             .collect(),
         ConfigRuleKind::OffInConfigFile { .. } => config_keys::goes_off(rule, facts, &way.from)
-            .map(|option| format!("the config file of {name} does not set {option}, which is on with {}", way.from))
+            .map(|option| {
+                format!("the config file of {name} does not set {option}, which is on by default in {}", way.from)
+            })
             .into_iter()
             .collect(),
         ConfigRuleKind::Needs { option, needs } => {
             let wrong = value(option).is_some() && value(needs).is_none();
-            wrong.then(|| format!("{}, and {needs} is not set", shown(option))).into_iter().collect()
+            wrong.then(|| format!("{}, but {needs} is not set", shown(option))).into_iter().collect()
         }
         ConfigRuleKind::AtMostOneOf { options } => {
-            // etcd's own sample of a config file has some of them, empty.
+            // etcd's sample config file sets some of them to empty values.
             let is_set = |option: &&String| value(option).is_some_and(|value| !value.is_empty());
             let set: Vec<_> = options.iter().filter(is_set).cloned().collect();
             (set.len() > 1).then(|| format!("{} are set on {name}", set.join(" and "))).into_iter().collect()
@@ -406,7 +420,7 @@ fn violations(
             .certificates
             .iter()
             .filter(|certificate| certificate.problem.is_none() && !certificate.option.contains("ca"))
-            // Only whoever is connected to has to bear a name.
+            // Only server certificates need a name.
             .filter(|certificate| !certificate.option.contains("client"))
             .filter(|certificate| certificate.dns_names.is_empty() && certificate.ip_addresses.is_empty())
             .map(|certificate| format!("{} ({}) has no subject alternative name", certificate.path, certificate.option))
@@ -414,7 +428,7 @@ fn violations(
         ConfigRuleKind::OneNameOfARenamedOption {} => replaced(facts, knowledge)
             .filter_map(|(option, by)| match by {
                 Replacement::Renamed { to } => {
-                    // In a config file a key counts also without a value.
+                    // In a config file, a key counts even without a value.
                     let is_set = |set: &OptionFact| set.name == *to && (set.effective || is_in_file(set));
                     facts.options.iter().any(is_set).then(|| format!("{option} and {to} are both set on {name}"))
                 }
@@ -429,7 +443,7 @@ fn violations(
                 _ => None,
             })
             .collect(),
-        // Told option by option, with where it is set (`option-without-effect`, `option-that-guards`).
+        // These are reported for each option, with its location (`option-without-effect`, `option-that-guards`).
         ConfigRuleKind::UnknownConfigKeys {}
         | ConfigRuleKind::ConfigKeysGuard { .. }
         | ConfigRuleKind::UnknownEnvironment {} => Vec::new(),
@@ -443,7 +457,7 @@ fn violations(
     }
 }
 
-/// Whether a version finds a switch on, under whichever of its names it knows.
+/// Returns whether version `to` reads `switch` as true, under any name that it recognizes.
 fn is_on(switch: &str, facts: &MemberFacts, to: &Version, knowledge: &Knowledge) -> bool {
     let Some(flag) = knowledge.flag(switch) else { return false };
     let renamed = match &flag.replacement {
@@ -457,13 +471,13 @@ fn is_on(switch: &str, facts: &MemberFacts, to: &Version, knowledge: &Knowledge)
     })
 }
 
-/// The options that are set and have something else in their place since.
+/// Returns the member's options that have a replacement in a later version.
 fn replaced<'f>(facts: &'f MemberFacts, knowledge: &'f Knowledge) -> impl Iterator<Item = (&'f str, &'f Replacement)> {
     let by = |name: &str| knowledge.flag(name)?.replacement.as_ref();
     facts.options.iter().filter_map(move |option| Some((option.name.as_str(), by(&option.name)?)))
 }
 
-/// The host of a URL; `None` for one that has none by its nature (unix sockets).
+/// Returns the host of a URL, or `None` for a Unix socket.
 pub fn host_of(url: &str) -> Option<&str> {
     let (scheme, rest) = url.split_once("://")?;
     if scheme.starts_with("unix") {
@@ -489,7 +503,7 @@ fn set_twice(facts: &MemberFacts) -> Vec<String> {
 }
 
 fn of_type(key: &str, is: &str, member: &Surveyed<'_>) -> String {
-    format!("{key} in the config file of {} is of type {is}", member.view.name)
+    format!("{key} in the config file of {} has type {is}", member.view.name)
 }
 
 fn config_types<'f>(
@@ -505,10 +519,11 @@ fn config_types<'f>(
     })
 }
 
-/// With either of these a member asks its peers for certificates; without, nobody shows one.
+/// The options that make a member require certificates from its peers. Without one of them, no peer presents a
+/// certificate.
 const ASKS_PEERS: [&str; 2] = ["peer-client-cert-auth", "peer-ca-file"];
 
-/// The certificate that a member shows to its peers must name the address it connects from, or a name that leads there.
+/// Checks that a member's peer certificate names the address that it connects from, or a DNS name that resolves to it.
 fn peer_certificate(cluster: &Cluster, member: &Surveyed<'_>, facts: &MemberFacts) -> Vec<String> {
     let asks = |name: &&str| facts.option(name).is_some_and(|set| !set.value.is_empty() && set.value != "false");
     let Some(certificate) = peer_names::shown_to_peers(&facts.certificates).filter(|_| ASKS_PEERS.iter().any(asks))
@@ -518,7 +533,7 @@ fn peer_certificate(cluster: &Cluster, member: &Surveyed<'_>, facts: &MemberFact
     let name = &member.view.name;
     let declared = cluster.members.iter().find(|declared| declared.name == *name).map_or("", |found| &found.address);
     let Some(address) = peer_names::peer_address(member.etcd(), declared) else { return Vec::new() };
-    // A certificate without any name is not checked by etcd.
+    // etcd does not check a certificate that has no names.
     let nameless = certificate.ip_addresses.is_empty() && certificate.dns_names.is_empty();
     if certificate.problem.is_some() || nameless || peer_names::names_address(certificate, address) {
         return Vec::new();
@@ -527,13 +542,14 @@ fn peer_certificate(cluster: &Cluster, member: &Surveyed<'_>, facts: &MemberFact
     let named = named.join(", ");
     let path = &certificate.path;
     if certificate.dns_names.is_empty() {
-        return vec![format!("{path} names [{named}], not {address}, from where {name} talks to its peers")];
+        return vec![format!("{path} names [{named}], but {name} connects to its peers from {address}")];
     }
     if certificate.not_found_by.is_empty() {
         return Vec::new();
     }
-    let finders = whom(&certificate.not_found_by, "finds", "find");
+    let finders = whom(&certificate.not_found_by, "resolves", "resolve");
     vec![format!(
-        "{path} names [{named}], and {finders} {address}, from where {name} talks to its peers, under none of these"
+        "{path} names [{named}], but {finders} none of these names to {address}, from which {name} connects to its \
+         peers"
     )]
 }

@@ -8,7 +8,7 @@ use crate::plan::rules::PlanRule;
 use crate::plan::survey::Surveyed;
 use crate::units::MemberName;
 
-/// One warning for each package among `members`, whose binaries are about to be replaced.
+/// Warns once for each package that owns a binary of `members`, whose binaries are about to be replaced.
 pub fn warn_package_owned<'s, 'a: 's>(members: impl Iterator<Item = &'s Surveyed<'a>>, findings: &mut Findings) {
     let mut groups: BTreeMap<(&str, &str, String), Vec<MemberName>> = BTreeMap::new();
     for member in members {
@@ -18,8 +18,8 @@ pub fn warn_package_owned<'s, 'a: 's>(members: impl Iterator<Item = &'s Surveyed
     }
     for ((path, package, protection), names) in groups {
         let text = format!(
-            "{} {path}, which belongs to the package {package}. Updating or reinstalling the package puts its binary back, and an \
-             older etcd cannot start in an upgraded cluster. To prevent that, {protection}",
+            "{} {path}, which belongs to the package {package}. Updating or reinstalling the package restores its \
+             binary, and an older etcd cannot start in an upgraded cluster. To prevent that, {protection}",
             whom(&names, "runs", "run"),
         );
         findings.warn(PlanRule::BinaryOfPackage, None, text, None);

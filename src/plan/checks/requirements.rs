@@ -1,4 +1,4 @@
-//! Requirements: what the rung demands by `modules/etcd`, held against what was seen.
+//! Checks the observed cluster against the rung's requirements in `modules/etcd`.
 
 use crate::knowledge::{
     Affected, Change, Check, Cure, Downgrade, Hazard, HazardKind, Knowledge, Requirement, Rung, Severity, When,
@@ -13,7 +13,7 @@ use crate::plan::steps::{first_write, raft_snapshots, settings};
 use crate::plan::survey::{Survey, Surveyed};
 use crate::spec::model::{Cluster, SettingsPolicy, Users};
 
-/// Holds every requirement, hazard and silent change of a rung against the cluster.
+/// Checks every requirement, hazard and silent change of a rung against the cluster.
 pub fn check(
     rung: &Rung,
     way: &Way,
@@ -40,8 +40,10 @@ pub fn check(
             }
             Check::AuthFrozen {} if cluster.rollout.users == Users::Frozen => {
                 if is_authentication_on(survey) {
-                    let text =
-                        format!("by users = \"frozen\" in the `rollout` block, this holds: {}", requirement.fact.what);
+                    let text = format!(
+                        "with users = \"frozen\" in the `rollout` block, you confirm this requirement: {}",
+                        requirement.fact.what
+                    );
                     findings.warn(&requirement.fact, None, text, None);
                 }
             }
@@ -61,8 +63,8 @@ pub fn general_changes(rung: &Rung, way: &Way, survey: &Survey<'_>) -> Vec<Note>
     general.filter_map(|change| silent_change(change, survey)).collect()
 }
 
-/// Appends a sentence to the advice of the refusals that `check` adds. The advice in `modules/etcd` covers only the
-/// manual fix, because what quorate can offer depends on the spec.
+/// Appends a sentence to the hints of the refusals that `check` adds. The hints in `modules/etcd` cover only the manual
+/// fix, because what quorate can offer depends on the spec.
 fn with_alternative(
     findings: &mut Findings,
     check: impl FnOnce(&mut Findings),
@@ -76,7 +78,7 @@ fn with_alternative(
     }
 }
 
-/// The same of a way down.
+/// Checks the requirements of a downgrade.
 pub fn check_down(downgrade: &Downgrade, way: &Way, survey: &Survey<'_>, findings: &mut Findings) {
     for requirement in downgrade.requirements.iter().filter(|requirement| requirement.targets.contains(&way.to)) {
         one(requirement, way, survey, findings);
@@ -128,17 +130,17 @@ fn one(requirement: &Requirement, way: &Way, survey: &Survey<'_>, findings: &mut
                 let hidden = v2_content::hidden(survey);
                 let which = match hidden.as_slice() {
                     [] => String::new(),
-                    paths => format!(", some below {}, which no listing shows", paths.join(", ")),
+                    paths => format!(", including hidden keys under {} that listings do not show", paths.join(", ")),
                 };
                 let others = match others.as_slice() {
                     [] => String::new(),
-                    names => format!(", and what else the new version does not bear: {}", names.join(", ")),
+                    names => format!(", and other v2 content that the new version does not allow: {}", names.join(", ")),
                 };
                 let keys = keys.unwrap_or_default();
-                broken(requirement, None, format!("the cluster holds {keys} keys of the v2 API{which}{others}"), findings);
+                broken(requirement, None, format!("the cluster has {keys} v2 keys{which}{others}"), findings);
             }
         }
-        // What the health checks, the way, the options and the steps themselves see to on every rung.
+        // On every rung, these are covered by the health, path and option checks, or by the steps themselves.
         Check::OneMinorBelow {}
         | Check::AllMembersHealthy {}
         | Check::NoAlarms {}
@@ -148,7 +150,7 @@ fn one(requirement: &Requirement, way: &Way, survey: &Survey<'_>, findings: &mut
         | Check::RollbackPointOfEachMember {}
         | Check::OptionsAccepted {}
         | Check::NoLearners {}
-        // Held against what will be set: by `check`.
+        // `check` handles this one, against the options that will be set.
         | Check::V2UsersSetOption { .. } => {}
     }
 }
@@ -157,8 +159,8 @@ fn is_authentication_on(survey: &Survey<'_>) -> bool {
     survey.serving().any(|(_, etcd)| etcd.auth_enabled == Some(true))
 }
 
-/// Where a member does not serve the v2 API, its files tell of keys that are there still. Where only its newest raft snapshot could
-/// be looked at, they may have been deleted since.
+/// Checks the files of members that do not serve the v2 API for remaining v2 keys. Keys found only in the newest raft
+/// snapshot may have been deleted since, so they cause just a warning.
 fn v2_keys_out_of_sight(
     requirement: &Requirement,
     (cluster, way, knowledge): (&Cluster, &Way, &Knowledge),
@@ -170,10 +172,10 @@ fn v2_keys_out_of_sight(
         let fix = if v2_content::can_switch_api(cluster, survey, way, knowledge) {
             format!("to read them first, {serve_again}. {}", advice::to_retire_v2_api(cluster, survey))
         } else {
-            "enable the v2 API by hand, restart the members one by one, and move or delete the keys".to_owned()
+            "enable the v2 API by hand, restart the members one at a time, and migrate or delete the keys".to_owned()
         };
         let words = Words {
-            seen: format!("the members hold {}, and do not serve it", v2_content::counted(left)),
+            seen: format!("the members have {}, but do not serve the v2 API", v2_content::counted(left)),
             must: requirement.fact.what.clone(),
             fix,
         };
@@ -190,9 +192,9 @@ fn v2_keys_out_of_sight(
     if !names.is_empty() {
         let fact = &requirement.fact;
         let text = format!(
-            "keys of the v2 API, which is not served, are in the newest raft snapshot of {}: where they are there still, the \
-             run ends before the first stop. {} To have them back in sight: {serve_again}; then `v2_content` says what becomes of \
-             them",
+            "the v2 API is disabled, but the newest raft snapshot of {} contains v2 keys. If they still exist, the \
+             run fails before any member is stopped. {} To access them again, {serve_again}; `v2_content` then \
+             decides what happens to them",
             names.join(", "),
             fact.what,
         );
@@ -210,8 +212,8 @@ fn v2_users_set(
     let Some(keys) = v2_keys(survey) else { return };
     let is_declared_off = cluster.settings.get(option).is_some_and(|value| value == "false");
     if is_declared_off && cluster.rollout.settings == SettingsPolicy::Rewrite {
-        let seen = format!("{keys} keys of the v2 API, and `settings` declares {option} = \"false\"");
-        let fix = format!("take {option} out of `settings`: quorate then sets it with the new binary");
+        let seen = format!("the cluster has {keys} v2 keys, but `settings` declares {option} = \"false\"");
+        let fix = format!("remove {option} from `settings`; quorate then sets it when it installs the new binary");
         findings.refuse(&requirement.fact, None, Words { seen, must: requirement.fact.what.clone(), fix }, None);
         return;
     }
@@ -220,11 +222,12 @@ fn v2_users_set(
         if settings::after(cluster, way, member, knowledge).is_none_or(|facts| is_on(&facts)) {
             continue;
         }
-        let seen = format!("{keys} keys of the v2 API, and {option} is not set on {}", member.view.name);
+        let seen = format!("the cluster has {keys} v2 keys, but {option} is not set on {}", member.view.name);
         let alternative = || {
             settings::proposed(cluster, way, member, knowledge).filter(|rewrite| is_on(&rewrite.after))?;
             Some(
-                "Or set settings = \"rewrite\" in the `rollout` block: quorate then sets it with the new binary."
+                "Or set settings = \"rewrite\" in the `rollout` block to have quorate set it when it installs the \
+                 new binary."
                     .to_owned(),
             )
         };
@@ -254,7 +257,7 @@ fn broken(requirement: &Requirement, member: Option<&Surveyed<'_>>, seen: String
             Words {
                 seen,
                 must: fact.what.clone(),
-                fix: fact.fix.clone().or_else(|| fact.why.clone()).unwrap_or_else(|| "see the source".to_owned()),
+                fix: fact.fix.clone().or_else(|| fact.why.clone()).unwrap_or_else(|| "see the cited source".to_owned()),
             },
             source.as_deref(),
         ),
@@ -271,19 +274,19 @@ fn hazard_of(hazard: &Hazard, (knowledge, way): (&Knowledge, &Way), survey: &Sur
     let fact = &hazard.fact;
     let source = fact.sources.first().map(ToString::to_string);
     match &hazard.hazard {
-        // A step of its own writes something first.
+        // A dedicated step writes a v3 key first.
         HazardKind::SnapshotAheadOfDatabase { .. } | HazardKind::LogReplayedIntoDatabase
             if matches!(hazard.cure, Cure::V3WriteOnOldVersion) => {}
         HazardKind::SnapshotAheadOfDatabase { .. } | HazardKind::LogReplayedIntoDatabase => {
             let names = first_write::concerned(&hazard.hazard, way, survey);
             if !names.is_empty() {
-                let seen = format!("nothing was ever written through the v3 API ({})", names.join(", "));
-                let fix = fact.fix.clone().unwrap_or_else(|| "see the source".to_owned());
+                let seen = format!("nothing has ever been written through the v3 API ({})", names.join(", "));
+                let fix = fact.fix.clone().unwrap_or_else(|| "see the cited source".to_owned());
                 findings.refuse(fact, None, Words { seen, must: fact.what.clone(), fix }, source.as_deref());
             }
         }
         HazardKind::V2EntriesInWal { .. } | HazardKind::LogBeginsIn { .. } => match &hazard.cure {
-            // A step of its own finds and clears them.
+            // A dedicated step finds and clears these entries.
             Cure::RaftSnapshotByNoOps { snapshot_count_option } => {
                 raft_snapshots::check(hazard, snapshot_count_option, (knowledge, way), survey, findings);
             }
@@ -291,10 +294,11 @@ fn hazard_of(hazard: &Hazard, (knowledge, way): (&Knowledge, &Way), survey: &Sur
                 fact,
                 None,
                 Words {
-                    seen: "whether the WALs of the members hold what the new version cannot read is not known"
+                    seen: "quorate cannot determine whether the members' WALs contain entries that the new version \
+                         cannot read"
                         .to_owned(),
                     must: fact.what.clone(),
-                    fix: fact.fix.clone().unwrap_or_else(|| "see the source".to_owned()),
+                    fix: fact.fix.clone().unwrap_or_else(|| "see the cited source".to_owned()),
                 },
                 source.as_deref(),
             ),
@@ -306,7 +310,7 @@ fn hazard_of(hazard: &Hazard, (knowledge, way): (&Knowledge, &Way), survey: &Sur
                 }
             }
         }
-        // Membership is frozen by a gate of every step, and old patches are refused by a requirement of their own.
+        // A gate on every step freezes membership, and a separate requirement refuses old patch releases.
         HazardKind::MembershipStoresDiffer { .. }
         | HazardKind::MemberAddedWhileMixed
         | HazardKind::LeasesExpireDifferently => {}

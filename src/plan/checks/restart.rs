@@ -1,11 +1,11 @@
-//! Restart: would a member that is stopped come back as it runs now, whatever its binary?
+//! Checks that a member would restart with its current data and configuration, whichever binary it gets.
 
 use crate::observe::inventory::{DeniedFile, MemberFacts, OptionFact, Permission};
 use crate::plan::checks::findings::{Findings, Words};
 use crate::plan::rules::PlanRule;
 use crate::plan::survey::Surveyed;
 
-/// Checks one that is to be stopped and started.
+/// Checks a member that will be stopped and started.
 pub fn check(member: &Surveyed<'_>, findings: &mut Findings) {
     let Some(facts) = member.facts() else { return };
     for file in &facts.restart.denied {
@@ -17,7 +17,7 @@ pub fn check(member: &Surveyed<'_>, findings: &mut Findings) {
     }
 }
 
-/// Checks one whose data directory is read while it runs: that is the one it writes to.
+/// Checks that a running member writes to its configured data directory, before that directory is read.
 pub fn check_data_dir(member: &Surveyed<'_>, findings: &mut Findings) {
     if let Some(seen) = member.facts().and_then(other_data_by_config_file) {
         refuse_other_data(member, &seen, findings);
@@ -25,7 +25,7 @@ pub fn check_data_dir(member: &Surveyed<'_>, findings: &mut Findings) {
 }
 
 fn other_data_by_options(facts: &MemberFacts) -> Option<String> {
-    // Where it could not be told what is set, there is nothing to compare.
+    // There is nothing to compare if the options for the next start are unknown.
     let next = facts.next_start.as_ref().filter(|next| !next.options.is_empty())?;
     ["data-dir", "wal-dir"].into_iter().find_map(|name| {
         let of = |options: &[OptionFact]| {
@@ -33,14 +33,14 @@ fn other_data_by_options(facts: &MemberFacts) -> Option<String> {
             set.map_or("none", |option| option.value.trim_end_matches('/')).to_owned()
         };
         let (now, then) = (of(&facts.options), of(&next.options));
-        (now != then).then(|| format!("runs with {name} {now}, and would be started with {name} {then}"))
+        (now != then).then(|| format!("runs with {name} {now}, but would restart with {name} {then}"))
     })
 }
 
 fn other_data_by_config_file(facts: &MemberFacts) -> Option<String> {
     let (open, file) = facts.restart.open_elsewhere.as_ref().zip(facts.config_file.as_ref())?;
     let wal = facts.data_dir.wal_dir.as_ref().map(|wal| format!(" and wal-dir {wal}")).unwrap_or_default();
-    Some(format!("writes to {open}, and {file} would start it with data-dir {}{wal}", facts.data_dir.path))
+    Some(format!("writes to {open}, but {file} would restart it with data-dir {}{wal}", facts.data_dir.path))
 }
 
 fn refuse_other_data(member: &Surveyed<'_>, seen: &str, findings: &mut Findings) {
@@ -48,10 +48,10 @@ fn refuse_other_data(member: &Surveyed<'_>, seen: &str, findings: &mut Findings)
         PlanRule::DataAtNextStart,
         Some(member.view),
         Words {
-            seen: format!("{} {seen}: its configuration was changed since it was started", member.view.name),
-            must: "a member that is restarted finds its data".to_owned(),
-            fix: "put that option back to what it was; to move the data, do that first, by itself: stop the member, move \
-                  it, start the member"
+            seen: format!("{} {seen}, because its configuration changed after it started", member.view.name),
+            must: "a member must find its data after a restart".to_owned(),
+            fix: "revert that option. To move the data, do so first as a separate change: stop the member, move the \
+                 data, and start the member"
                 .to_owned(),
         },
         None,
@@ -69,11 +69,12 @@ fn refuse_denied(member: &Surveyed<'_>, file: &DeniedFile, findings: &mut Findin
         Some(member.view),
         Words {
             seen: format!(
-                "the account {account} that runs {} cannot {verb} {path} (owner {owner}, mode {mode}, or a folder above it)",
+                "the account {account}, which runs {}, cannot {verb} {path} (owner {owner}, mode {mode}; a parent \
+                 directory may also deny access)",
                 member.view.name
             ),
-            must: "a member can run its binary and read its config file: else a restart would fail".to_owned(),
-            fix: format!("let {account} {verb} it (chmod, chown), then plan again"),
+            must: "a member must be able to run its binary and read its config file, or it fails to restart".to_owned(),
+            fix: format!("allow {account} to {verb} the file (chmod, chown), then plan again"),
         },
         None,
     );
@@ -83,18 +84,18 @@ fn warn_of_changes(member: &Surveyed<'_>, facts: &MemberFacts, findings: &mut Fi
     let name = &member.view.name;
     let by_other = facts.started_by_other.then(|| {
         format!(
-            "the unit of {name} does not start etcd itself: whether a restart brings {name} the options that it runs with now cannot be \
-             told. See that its configuration was not changed since it was started"
+            "the unit of {name} does not start etcd directly, so quorate cannot tell whether {name} would restart \
+             with its current options. Check that its configuration has not changed since it started"
         )
     });
     let in_file = facts.config_file.as_ref().filter(|_| facts.restart.config_is_newer).map(|file| {
         format!(
-            "{file} was written after {name} had read it: the restart brings what it says now, and what that changes cannot be told. \
-             Where it was not meant to come with this run, put the file back first"
+            "{file} was modified after {name} read it. The restart applies the new content, and quorate cannot tell \
+             what that changes. If the change should not be part of this run, revert the file first"
         )
     });
     let in_options = facts.changes_at_next_start().map(|(brings, drops)| {
-        format!("its configuration was changed since it was started: the restart brings {brings} and drops {drops}")
+        format!("its configuration changed after it started: the restart adds {brings} and drops {drops}")
     });
     for text in [by_other, in_file, in_options].into_iter().flatten() {
         findings.warn(PlanRule::NextStart, Some(name), text, None);

@@ -1,6 +1,6 @@
-//! Runs the planner's checks for a restart of every member on the version that it has, without making a plan.
+//! Runs the planner's checks for a restart of every member on its current version, without making a plan.
 //!
-//! Drift reports the result, so a check that is added to the planner is reported by drift too.
+//! Drift reports the result, so it picks up any check that is added to the planner.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -18,10 +18,10 @@ use crate::runtime::Templates;
 use crate::spec::model::{Cluster, SettingsPolicy};
 use crate::units::{MemberName, Version};
 
-/// Every reason why the planner would refuse to restart a member with the files that it has now.
+/// Returns every reason why the planner would refuse to restart a member with its current files.
 ///
-/// Refusals that concern the run and not the state of the members (fewer than three members, disk space on the
-/// controller, how the backup is verified) are left out.
+/// Omits refusals that concern the run rather than the members' state: fewer than three members, disk space on the
+/// controller, and how the backup is verified.
 pub fn restart_refusals(
     cluster: &Cluster,
     inventory: &Inventory,
@@ -74,7 +74,7 @@ pub fn restart_refusals(
     findings.refusals
 }
 
-/// Groups the members by the version that they run or, if stopped, that is installed.
+/// Groups the members by their running version, or by the installed version if they are stopped.
 fn members_by_version(survey: &Survey<'_>, fallback: &Version) -> BTreeMap<Version, BTreeSet<MemberName>> {
     let mut groups: BTreeMap<Version, BTreeSet<MemberName>> = BTreeMap::new();
     for member in &survey.members {

@@ -1,4 +1,4 @@
-//! Room: do the disks of each host take all that the plan will put on them? What shares a file system is summed up.
+//! Checks that each host has disk space for everything that the plan writes, totaled by file system.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,30 +17,30 @@ use crate::runtime::FIRST_LOG;
 use crate::spec::model::{Toggle, Verify};
 use crate::units::{Bytes, MemberName};
 
-/// What is left free on a file system beyond what is put there.
+/// The space that must remain free on a file system after the plan's writes.
 pub const HEADROOM: Bytes = Bytes::mebi(64);
 
-/// Something that will take room on a host.
+/// Disk space that the plan needs on a host.
 struct Claim<'a> {
     member: &'a Surveyed<'a>,
     rule: PlanRule,
-    /// Where it is put, as in "the file system of …".
+    /// The path, inserted into "the file system of …".
     place: String,
-    /// What it is, as in "16 MB for …".
+    /// The purpose, inserted into "16 MB for …".
     purpose: String,
     size: Bytes,
     free: Bytes,
     device: Option<Device>,
 }
 
-/// A file system of a host. One that was not told of stands for each place by itself.
+/// A file system on a host. If the device is unknown, each path counts as a separate file system.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum FileSystem<'a> {
     Known { host: &'a str, device: Device },
     OfPlace { number: usize },
 }
 
-/// Checks the hosts of members that are not done. `release_size` is what a release takes.
+/// Checks the hosts of the members that still have to change. `release_size` is the size of one release.
 pub fn check(input: &Input<'_>, survey: &Survey<'_>, way: &Way, release_size: Bytes, findings: &mut Findings) {
     let (mut hosts, mut claims) = (BTreeSet::new(), Vec::new());
     let copies = takes_rollback_points(input.cluster, survey, way);
@@ -64,7 +64,7 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, way: &Way, release_size: By
     hold(claims, findings);
 }
 
-/// Checks the machine that quorate runs on: the backup has to fit there, and what is restored of it on trial.
+/// Checks that the machine running quorate has space for the backup and its test restore.
 pub fn check_here(input: &Input<'_>, survey: &Survey<'_>, action: &BackupAction, findings: &mut Findings) {
     let source = survey.member(&action.member);
     let Some(facts) = source.and_then(Surveyed::facts) else { return };
@@ -89,17 +89,17 @@ pub fn check_here(input: &Input<'_>, survey: &Survey<'_>, action: &BackupAction,
         }
         let each = places.iter().map(|place| match place.holds {
             Holds::Backups => format!("{} for the backup in {}", Bytes(size(place)), place.path),
-            Holds::Trials => format!("{} for its trial restore in {}", Bytes(size(place)), place.path),
+            Holds::Trials => format!("{} for its test restore in {}", Bytes(size(place)), place.path),
         });
         let each = each.collect::<Vec<_>>().join(", ");
         findings.refuse(
             PlanRule::DiskHere,
             None,
             Words {
-                seen: format!("{free} free on this machine, where quorate runs"),
-                must: format!("{needed} are free there: {each}, and {HEADROOM} to spare"),
-                fix: "free some space, or set `to` in the `backup` block to a folder with more; older backups go with \
-                      `quorate backup prune`"
+                seen: format!("{free} free on the machine that runs quorate"),
+                must: format!("{needed} must be free: {each}, and {HEADROOM} of headroom"),
+                fix: "free up disk space, set `to` in the `backup` block to a directory with more space, or remove \
+                     old backups with `quorate backup prune`"
                     .to_owned(),
             },
             None,
@@ -107,7 +107,7 @@ pub fn check_here(input: &Input<'_>, survey: &Survey<'_>, action: &BackupAction,
     }
 }
 
-/// Checks the hosts of members that are to be made.
+/// Checks the hosts of the members to be created.
 pub fn check_store(input: &Input<'_>, survey: &Survey<'_>, release_size: Bytes, findings: &mut Findings) {
     let (mut hosts, mut claims) = (BTreeSet::new(), Vec::new());
     for member in &survey.members {
@@ -118,7 +118,7 @@ pub fn check_store(input: &Input<'_>, survey: &Survey<'_>, release_size: Bytes, 
     hold(claims, findings);
 }
 
-/// Checks the hosts of a restore: `beside` is what it takes beside each data directory.
+/// Checks the hosts of a restore, which needs extra space next to each data directory.
 pub fn check_restore(
     input: &Input<'_>,
     survey: &Survey<'_>,
@@ -137,7 +137,7 @@ pub fn check_restore(
             member,
             rule: PlanRule::RoomForRestore,
             place: data.path.clone(),
-            purpose: "the backup, what is restored of it, and etcd's first log".to_owned(),
+            purpose: "the backup, the restored data and etcd's first WAL file".to_owned(),
             size: beside,
             free: data.free,
             device: data.device,
@@ -146,14 +146,14 @@ pub fn check_restore(
     hold(claims, findings);
 }
 
-/// On some systems /usr is read-only.
+/// Checks that the release store is writable. On some systems /usr is read-only.
 fn store_writable(input: &Input<'_>, member: &Surveyed<'_>, findings: &mut Findings) {
     let Some(host) = member.host().filter(|host| host.store_read_only) else { return };
     let store = input.cluster.runtime.store();
     let fix = planner(&input.cluster.runtime).read_only_store_hint(&store, host);
     let words = Words {
-        seen: format!("nothing can be written to {store}"),
-        must: "releases are staged, and old binaries kept, in a folder of their own on each host".to_owned(),
+        seen: format!("{store} is not writable"),
+        must: "each host must have a writable directory for staged releases and old binaries".to_owned(),
         fix,
     };
     findings.refuse(PlanRule::StoreWritable, Some(member.view), words, None);
@@ -162,20 +162,22 @@ fn store_writable(input: &Input<'_>, member: &Surveyed<'_>, findings: &mut Findi
 fn binary_replaceable(member: &Surveyed<'_>, findings: &mut Findings) {
     let Some(binary) = member.facts().map(|facts| &facts.binary).filter(|binary| binary.read_only) else { return };
     let may_lack_rights = member.host().is_some_and(|host| host.unprivileged);
-    let as_root = "let quorate work as root (`become = \"sudo\"` in the `connection` block); where that folder is read-only for root as well, ";
+    let as_root = "let quorate run as root (`become = \"sudo\"` in the `connection` block). If the directory is read-only for \
+         root too, ";
     let words = Words {
-        seen: format!("nothing can be put beside {}", binary.path),
-        must: "the new binary takes the place of the old one, in its folder".to_owned(),
+        seen: format!("the directory of {} is not writable", binary.path),
+        must: "the binary's directory must be writable, because the new binary replaces the old one in place"
+            .to_owned(),
         fix: format!(
-            "{}copy the binary to a folder that can be written, as /opt/bin, let the unit start it from there (a drop-in: ExecStart=, then \
-             ExecStart=/opt/bin/etcd …), and restart the members one by one",
+            "{}copy the binary to a writable directory such as /opt/bin, have the unit start it from there (in a \
+             drop-in: ExecStart=, then ExecStart=/opt/bin/etcd …), and restart the members one at a time",
             if may_lack_rights { as_root } else { "" }
         ),
     };
     findings.refuse(PlanRule::BinaryReplaceable, Some(member.view), words, None);
 }
 
-/// The release that is staged, and the old binary that is kept: once for all members that share a folder on a host.
+/// Claims space for the staged release and the kept old binary, once per host because its members share the store.
 fn store<'a>(
     input: &Input<'_>,
     member: &'a Surveyed<'a>,
@@ -190,7 +192,7 @@ fn store<'a>(
         member,
         rule: PlanRule::DiskStore,
         place: input.cluster.runtime.store(),
-        purpose: "releases that are staged and kept".to_owned(),
+        purpose: "the staged and kept releases".to_owned(),
         size: Bytes(release_size.0.saturating_mul(2)),
         free,
         device: host.store_device,
@@ -205,7 +207,7 @@ fn beside_the_binary<'a>(member: &'a Surveyed<'a>, release_size: Bytes, claims: 
         member,
         rule: PlanRule::DiskBinary,
         place: binary.path.clone(),
-        purpose: format!("the new binary beside {}", binary.path),
+        purpose: format!("the new binary next to {}", binary.path),
         size: release_size,
         free,
         device: binary.device,
@@ -217,20 +219,20 @@ fn rollback_point<'a>(member: &'a Surveyed<'a>, claims: &mut Vec<Claim<'a>>) {
     let data = &facts.data_dir;
     let wal = data.outer_wal_dir().and_then(|wal| Some((wal, data.wal_size?, data.wal_room?)));
     let size = wal.map_or_else(|| rollback_point_size(facts), |_| data.size);
-    // Each grows until its member is stopped.
+    // The data keeps growing until its member is stopped.
     let with_growth = |size: Bytes| Bytes(size.0.saturating_add(size.0 / 10));
     if let Some((wal, size, room)) = wal {
         claims.push(Claim {
             member,
             rule: PlanRule::DiskRollbackPoint,
             place: wal.clone(),
-            purpose: format!("a copy of {wal} ({size}, with some room)"),
+            purpose: format!("a copy of {wal} ({size} plus a margin)"),
             size: with_growth(size),
             free: room.free,
             device: room.device,
         });
     }
-    // A data directory may be a file system of its own: the copy is not on that one.
+    // If the data directory is its own file system, the copy goes on the parent's.
     let above = || data.path.rsplit_once('/').map_or("/", |(above, _)| above).to_owned();
     let (place, room) = match data.beside {
         Some(room) => (above(), room),
@@ -243,14 +245,14 @@ fn rollback_point<'a>(member: &'a Surveyed<'a>, claims: &mut Vec<Claim<'a>>) {
         member,
         rule: PlanRule::DiskRollbackPoint,
         place,
-        purpose: format!("a copy of {} ({size}, with some room)", facts.data_dir.path),
+        purpose: format!("a copy of {} ({size} plus a margin)", facts.data_dir.path),
         size: with_growth(size),
         free: room.free,
         device: room.device,
     });
 }
 
-/// A new data directory, on a file system that was told of.
+/// Claims space for a new data directory, if its file system is known.
 fn first_start<'a>(member: &'a Surveyed<'a>, claims: &mut Vec<Claim<'a>>) {
     let data = member.host().and_then(|host| host.data_without_member.as_ref());
     let Some(data) = data.filter(|data| data.device.is_some()) else { return };
@@ -258,14 +260,14 @@ fn first_start<'a>(member: &'a Surveyed<'a>, claims: &mut Vec<Claim<'a>>) {
         member,
         rule: PlanRule::DiskData,
         place: data.path.clone(),
-        purpose: format!("etcd's first log in {}", data.path),
+        purpose: format!("etcd's first WAL file in {}", data.path),
         size: FIRST_LOG,
         free: data.free,
         device: data.device,
     });
 }
 
-/// What is to spare anyway: etcd begins a log file of 64 MB when it is started.
+/// Claims only the headroom, which covers the 64 MB WAL file that etcd allocates at startup.
 fn next_start<'a>(member: &'a Surveyed<'a>, claims: &mut Vec<Claim<'a>>) {
     let Some(data) = member.facts().map(|facts| &facts.data_dir) else { return };
     claims.push(Claim {
@@ -279,7 +281,8 @@ fn next_start<'a>(member: &'a Surveyed<'a>, claims: &mut Vec<Claim<'a>>) {
     });
 }
 
-/// Where `etcdctl backup` puts the v2 backup before it is pulled: the raft snapshot and the WAL once more.
+/// Claims scratch space for `etcdctl backup`, which copies the raft snapshot and the WAL there until the v2 backup is
+/// fetched.
 fn backup_scratch<'a>(input: &Input<'_>, survey: &'a Survey<'a>, claims: &mut Vec<Claim<'a>>) {
     let Some(action) = backup::action(input.cluster, survey, input.knowledge, &input.cluster.version) else { return };
     let member = survey.members.iter().find(|member| member.view.name == action.member && action.v2.is_some());
@@ -292,7 +295,7 @@ fn backup_scratch<'a>(input: &Input<'_>, survey: &'a Survey<'a>, claims: &mut Ve
         member,
         rule: PlanRule::DiskBackup,
         place: "/var/tmp".to_owned(),
-        purpose: "the v2 backup until it is pulled".to_owned(),
+        purpose: "the v2 backup until it is fetched".to_owned(),
         size: Bytes(all.0.saturating_sub(data.db_size.unwrap_or_default().0)),
         free,
         device: host.scratch_device,
@@ -312,7 +315,7 @@ fn hold(claims: Vec<Claim<'_>>, findings: &mut Findings) {
     let mut tightest: Option<(Bytes, Bytes)> = None;
     for claims in shared.values() {
         let needed = needed(claims);
-        // Told at slightly different moments: the least counts.
+        // The values were measured at slightly different times, so use the lowest.
         let free = claims.iter().map(|claim| claim.free).min().unwrap_or_default();
         if free < needed {
             refuse(claims, free, needed, findings);
@@ -325,7 +328,7 @@ fn hold(claims: Vec<Claim<'_>>, findings: &mut Findings) {
     if let Some((free, needed)) = tightest.filter(|_| findings.refusals.len() == before) {
         findings.pass(
             PlanRule::DiskRoom,
-            format!("disks have room: where it is least, {needed} are needed and {free} are free"),
+            format!("enough disk space: the tightest file system needs {needed} and has {free} free"),
         );
     }
 }
@@ -347,22 +350,22 @@ fn refuse(claims: &[&Claim<'_>], free: Bytes, needed: Bytes, findings: &mut Find
             false => format!("{} for {}", claim.size, claim.purpose),
         })
         .collect();
-    let mut fix = "free some space on that file system".to_owned();
+    let mut fix = "free up space on that file system".to_owned();
     if claims.iter().any(|claim| claim.rule == PlanRule::DiskRollbackPoint) {
         fix.push_str(
-            "; `quorate clean` may have some to free; or set `rollback_points { enabled = false }` in the spec: then the way back after completion is the \
-             backup alone",
+            "; `quorate clean` may help. Or set `rollback_points { enabled = false }` in the spec, which leaves the \
+             backup as the only rollback after the upgrade completes",
         );
     }
     if claims.iter().any(|claim| claim.rule == PlanRule::RoomForRestore) {
-        fix.push_str("; older folders there that end in .quorate-… may be what takes it (`quorate clean`)");
+        fix.push_str("; old *.quorate-… directories may be using it (`quorate clean`)");
     }
     findings.refuse(
         rule,
         Some(first.member.view),
         Words {
             seen: format!("{free} free on the file system of {}", places.join(", ")),
-            must: format!("{needed} are free there: {}, and {HEADROOM} to spare", each.join(", ")),
+            must: format!("{needed} must be free: {}, and {HEADROOM} of headroom", each.join(", ")),
             fix,
         },
         None,

@@ -1,4 +1,5 @@
-//! What is on the hosts already: nothing, what a creation left that was cut off, or a cluster that has served.
+//! Classifies what is already on the hosts: nothing, the remains of an interrupted creation, or a cluster that has
+//! served.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +13,7 @@ use crate::runtime::member_args;
 use crate::spec::model::Cluster;
 use crate::units::MemberName;
 
-/// No declared host has anything of the declared member: no unit, no process, no data directory.
+/// Returns whether no declared host has a unit, process or data directory of its member.
 pub fn nothing_is_there(cluster: &Cluster, survey: &Survey<'_>) -> bool {
     survey.members.iter().all(|member| match member.standing {
         Standing::Absent { host } => in_the_way(cluster, host).is_empty(),
@@ -20,9 +21,9 @@ pub fn nothing_is_there(cluster: &Cluster, survey: &Survey<'_>) -> bool {
     })
 }
 
-/// Takes a member that quorate made and that never served for one that is down: it only has to be started. Without data it
-/// is one of its cluster still, for as long as nobody ever heard of it: a member that has served has told its client
-/// URLs, and the others list them for good.
+/// Reclassifies as stopped a member that quorate created and that never served, because it only has to be started. It
+/// can still join without data as long as the cluster has never heard from it. A member that has served has published
+/// its client URLs, and the others list those permanently.
 pub fn take_in_never_served(cluster: &Cluster, survey: &mut Survey<'_>) {
     let unheard: BTreeSet<MemberName> = survey
         .members
@@ -43,9 +44,9 @@ pub fn take_in_never_served(cluster: &Cluster, survey: &mut Survey<'_>) {
     }
 }
 
-/// Whether a member has the very arguments that quorate gives it.
+/// Returns whether the member has exactly the arguments that quorate would give it.
 fn is_made(cluster: &Cluster, view: &MemberView, args: &[String]) -> bool {
-    // Each creation has a token of its own.
+    // Each creation has its own token.
     let token = args.iter().find_map(|arg| arg.strip_prefix("--initial-cluster-token="));
     let Some(token) = token.filter(|token| token.starts_with(&token_of_all(cluster))) else { return false };
     let expected = |declared| {
@@ -62,10 +63,10 @@ fn is_made(cluster: &Cluster, view: &MemberView, args: &[String]) -> bool {
             .is_some_and(|expected| expected == args)
 }
 
-/// Every member is there as quorate makes it, and none has ever served: a creation that was cut short; or the cluster is down as a
-/// whole, and every member has its data, whoever made it.
+/// Returns whether the members exist and only have to be started. Either a creation was interrupted before any member
+/// served, or the whole cluster is down and every member has its data, whoever created it.
 pub fn made_but_not_started(cluster: &Cluster, survey: &Survey<'_>) -> bool {
-    // One that could not be asked may serve others well.
+    // A member that could not be queried may still be serving other clients.
     let may_serve =
         |member: &Surveyed<'_>| matches!(member.standing, Standing::Silent { kind, .. } if !kind.is_unresponsive());
     let has_data = |member: &Surveyed<'_>| member.facts().is_some_and(|facts| facts.data_dir.has_member);
@@ -75,7 +76,7 @@ pub fn made_but_not_started(cluster: &Cluster, survey: &Survey<'_>) -> bool {
         && survey.members.iter().any(|member| !matches!(member.standing, Standing::Silent { .. }))
         && survey.members.iter().all(|member| match member.standing {
             Standing::Absent { host } => in_the_way(cluster, host).is_empty(),
-            // With data it is what it is, however the spec has changed since: it is started as it was.
+            // A member with data is started as it is, however the spec has changed since.
             Standing::Stopped { facts } | Standing::Silent { facts, .. } if facts.data_dir.has_member => true,
             Standing::NeverStarted { facts } | Standing::Stopped { facts } | Standing::Silent { facts, .. } => {
                 is_made(cluster, member.view, &facts.args)
@@ -84,8 +85,8 @@ pub fn made_but_not_started(cluster: &Cluster, survey: &Survey<'_>) -> bool {
         })
 }
 
-/// A creation was cut off before anybody served, and the spec has changed since: nothing was ever written, and what there is of its
-/// members, by their token, is made anew.
+/// Returns whether a creation was interrupted before any member served, and the spec has changed since. Nothing was
+/// ever written, so its members, identified by their token, are recreated.
 pub fn made_otherwise(input: &Input<'_>, survey: &Survey<'_>) -> bool {
     let cluster = input.cluster;
     let is_ours = |args: &[String]| {
@@ -105,17 +106,17 @@ pub fn made_otherwise(input: &Input<'_>, survey: &Survey<'_>) -> bool {
         })
 }
 
-/// What on a host looks like an etcd member, though it is not the declared one, wherever that is.
+/// Lists the traces of other etcd members anywhere on the host.
 pub fn in_the_way(cluster: &Cluster, host: &HostFacts) -> Vec<String> {
     let mut found = leftovers(cluster, host);
-    found.extend(host.elsewhere.units.iter().map(|path| format!("the unit {path}, which starts an etcd")));
+    found.extend(host.elsewhere.units.iter().map(|path| format!("the unit {path}, which starts etcd")));
     let declared = host.data_without_member.as_ref().map(|data| data.path.as_str());
     let others = host.elsewhere.data.iter().filter(|path| Some(path.as_str()) != declared);
     found.extend(others.map(|path| format!("member data in {path}")));
     found
 }
 
-/// The same, where the declared member would be.
+/// Lists the traces of etcd where the declared member would be created.
 pub fn leftovers(cluster: &Cluster, host: &HostFacts) -> Vec<String> {
     let mut found = Vec::new();
     if let Some(data) = &host.data_without_member
@@ -132,10 +133,10 @@ pub fn leftovers(cluster: &Cluster, host: &HostFacts) -> Vec<String> {
     found
 }
 
-/// Members of this cluster that the spec does not declare, by the token that quorate gave them.
+/// Returns the members of this cluster that the spec does not declare, identified by the token that quorate gave them.
 fn renamed(cluster: &Cluster, survey: &Survey<'_>) -> Vec<MemberName> {
     let ours = format!("{}-", token_of_all(cluster));
-    // What follows the name is the moment of the creation: a cluster whose name goes on has a dash there.
+    // The cluster name is followed by the creation time. A further dash means another cluster with a longer name.
     let is_ours = |token: &str| token.strip_prefix(&ours).is_some_and(|moment| !moment.contains('-'));
     let hosts = survey.members.iter().filter_map(|member| match member.standing {
         Standing::Absent { host } => Some(host),
@@ -146,8 +147,8 @@ fn renamed(cluster: &Cluster, survey: &Survey<'_>) -> Vec<MemberName> {
     names.into_iter().filter(|name| cluster.members.iter().all(|declared| declared.name != *name)).collect()
 }
 
-/// No member has any data, and yet the cluster has served: by what the state remembers, or by the copies that a run has left
-/// beside the data.
+/// Refuses if no member has data although the cluster has served, according to the state directory or to rollback
+/// points that a run left.
 pub fn created_once(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Findings) {
     let copied = survey
         .members
@@ -157,28 +158,28 @@ pub fn created_once(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Findi
     let renamed = renamed(input.cluster, survey);
     let why = if !renamed.is_empty() {
         let who = whom(&renamed, "has", "have");
-        format!("{who} data of this cluster beside where its members are to be: were they given other names?")
+        format!("{who} data from this cluster next to the new members' directories (were the members renamed?)")
     } else if input.creation == Creation::Done {
-        format!("the runs in {} tell that this cluster has served", input.state_dir.display())
+        format!("the runs in {} show that this cluster has served clients", input.state_dir.display())
     } else if input.creation == Creation::Started {
         format!(
-            "a run in {} was cut off once it had started its members: they may have served since",
+            "a run in {} was interrupted after it started the members, so they may have served clients",
             input.state_dir.display()
         )
     } else if input.creation == Creation::NotKnown
         && survey.members.iter().any(|member| matches!(member.standing, Standing::NeverStarted { .. }))
     {
         format!(
-            "its members are made already, and no run in {} tells that they never served",
+            "the members already exist, and no run in {} shows that they never served clients",
             input.state_dir.display()
         )
     } else if input.creation == Creation::NotReadable {
         format!(
-            "a run in {} that cannot be read may tell that this cluster has served",
+            "a run in {} is unreadable, so this cluster may have served clients",
             input.state_dir.join("runs").display()
         )
     } else if !copied.is_empty() {
-        format!("{} copies of data beside it, from an earlier run", whom(&copied, "has", "have"))
+        format!("{} rollback points from an earlier run", whom(&copied, "has", "have"))
     } else {
         return;
     };
@@ -186,11 +187,12 @@ pub fn created_once(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Findi
         PlanRule::CreatedOnce,
         None,
         Words {
-            seen: format!("no member has any data, and {why}"),
-            must: "a new, empty cluster is never put in the place of one that has served".to_owned(),
+            seen: format!("no member has any data, but {why}"),
+            must: "a new, empty cluster must not replace one that has served clients".to_owned(),
             fix: format!(
-                "see whether the disks with the data are mounted; where it is lost, `quorate restore BACKUP`; for a new, empty \
-                 cluster, choose another name for it, or move {}/runs away, and what was made of its members",
+                "check that the data disks are mounted. If the data is lost, run `quorate restore BACKUP`. For a \
+                 new, empty cluster, choose another name, or move away {}/runs and everything that was created for \
+                 the members",
                 input.state_dir.display()
             ),
         },
@@ -198,16 +200,16 @@ pub fn created_once(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Findi
     );
 }
 
-/// What a creation started, and what has never formed a cluster, runs with what the spec said then: correcting that changes nothing
-/// of it.
+/// Adds a hint on how to start over, if a creation started members that never formed a cluster. They run with the old
+/// spec's options, so correcting the spec alone does not help.
 pub fn tell_how_to_begin_anew(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Findings) {
     if input.creation != Creation::Started || survey.anybody_serves() {
         return;
     }
     for refusal in findings.refusals.iter_mut().filter(|refusal| refusal.is(PlanRule::MemberAnswers)) {
         refusal.fix.push_str(&format!(
-            "; where this new cluster has never served anybody, correct the spec, end the processes of its members, move away what \
-             was made of them and {}/runs, and apply again",
+            "; if this new cluster has never served a client, correct the spec, stop the members' processes, move \
+             away everything that was created for them and {}/runs, and apply again",
             input.state_dir.display()
         ));
     }

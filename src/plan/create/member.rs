@@ -1,4 +1,4 @@
-//! What each new member is made of: its arguments, its unit, its places.
+//! Builds each new member's arguments, unit and paths.
 
 use std::collections::BTreeMap;
 
@@ -48,7 +48,7 @@ pub fn actions(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Findings) 
                 surveyed.map(|member| member.view),
                 Words {
                     seen: error.to_string(),
-                    must: "arguments and unit of a new member can be written".to_owned(),
+                    must: "quorate must be able to generate a new member's arguments and unit".to_owned(),
                     fix: "correct the spec".to_owned(),
                 }
                 .with_hints(&error.hints()),
@@ -59,7 +59,8 @@ pub fn actions(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Findings) 
     actions
 }
 
-/// What is there of the name may be used by somebody: nothing is put over it, but the very same build is as good as our own.
+/// Refuses to overwrite an existing binary at the new member's path, because it may be in use. An identical build is
+/// accepted.
 fn another_build(input: &Input<'_>, surveyed: &Surveyed<'_>, findings: &mut Findings) {
     let Standing::Absent { host } = surveyed.standing else { return };
     let Some(there) = &host.binary_without_member else { return };
@@ -70,26 +71,29 @@ fn another_build(input: &Input<'_>, surveyed: &Surveyed<'_>, findings: &mut Find
         return;
     }
     let what = match &there.version {
-        Some(other) if other == version => format!("another build of etcd {other} than the one that would go there"),
-        Some(other) => format!("etcd {other}"),
-        None => "which does not say that it is etcd".to_owned(),
+        Some(other) if other == version => format!("and is a different build of etcd {other}"),
+        Some(other) => format!("and is etcd {other}"),
+        None => "and does not identify itself as etcd".to_owned(),
     };
     findings.refuse(
         PlanRule::HostsEmpty,
         Some(surveyed.view),
         Words {
-            seen: format!("there is a {} already, {what}", there.path),
-            must: format!("the new member's etcd {version} goes to that path, and nothing is put over what is there"),
-            fix: "remove it or give it another name, where nobody uses it; or name another folder, by `bin_dir` in the `runtime` \
-                  block"
+            seen: format!("{} already exists {what}", there.path),
+            must: format!(
+                "that path must be free for the new member's etcd {version}, because quorate does not overwrite an \
+                 existing file"
+            ),
+            fix: "if it is unused, remove or rename it; or set `bin_dir` in the `runtime` block to another directory"
                 .to_owned(),
         },
         None,
     );
 }
 
-/// etcd makes the cluster's id of it and of the members' URLs. A cluster that is made anew under the same name is another one: what
-/// the first left behind is not its own. Members that a creation which was cut off has made already have theirs.
+/// Returns the cluster token, from which etcd derives the cluster ID together with the members' URLs. Each creation
+/// gets a new token, so that a recreated cluster does not accept the old one's data. An interrupted creation keeps the
+/// token of its existing members.
 fn token(input: &Input<'_>, survey: &Survey<'_>) -> String {
     let made =
         survey.members.iter().filter_map(Surveyed::facts).find_map(|facts| facts.option("initial-cluster-token"));
@@ -108,23 +112,23 @@ fn token(input: &Input<'_>, survey: &Survey<'_>) -> String {
     )
 }
 
-/// How the tokens of all clusters begin that quorate makes of this spec.
+/// Returns the prefix shared by the tokens of all clusters created from this spec.
 pub fn token_of_all(cluster: &Cluster) -> String {
     format!("quorate-{}", cluster.name)
 }
 
-/// Where data and log of a declared member go when it is made.
+/// Returns the data and WAL paths that a declared member is created with.
 pub fn site(cluster: &Cluster, name: &MemberName) -> Option<Site> {
     let declared = cluster.members.iter().find(|member| member.name == *name)?;
     create_spec(cluster, declared, BTreeMap::new()).site().ok()
 }
 
-/// What a new member is made from.
+/// Returns the inputs for creating a member.
 pub fn create_spec(cluster: &Cluster, declared: &Member, environment: BTreeMap<String, String>) -> CreateSpec {
     let peers = cluster.members.iter().map(|member| (member.name.clone(), cluster.peer_url(member))).collect();
     let client = cluster.client_url(declared);
     let peer = cluster.peer_url(declared);
-    // On a host of its own a member also listens on loopback, for those who look at it there.
+    // On a dedicated host a member also listens on loopback, for local tools.
     let mut listen_client = vec![bindable(&client)];
     if let Some((scheme, port)) = scheme_and_port(&client)
         && cluster.runtime.has_dedicated_hosts()
@@ -151,8 +155,8 @@ pub fn create_spec(cluster: &Cluster, declared: &Member, environment: BTreeMap<S
     }
 }
 
-/// Where to listen for what is reached at a URL: on all addresses where the URL has a name, because etcd binds to
-/// addresses only (3.2+ exits on a name).
+/// Returns the listen URL for an advertised URL. A host name becomes 0.0.0.0, because etcd binds only to IP addresses
+/// (3.2+ exits on a name).
 fn bindable(url: &str) -> String {
     match (crate::plan::checks::options::host_of(url), scheme_and_port(url)) {
         (Some(host), Some((scheme, port))) if host != "localhost" && host.parse::<std::net::IpAddr>().is_err() => {

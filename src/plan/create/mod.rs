@@ -1,4 +1,4 @@
-//! Create: a new cluster, where nothing is there at all. A new, empty cluster is never put in place of an old one.
+//! Plans a new cluster on hosts that have no trace of one. A new, empty cluster never replaces an existing one.
 
 mod found;
 mod member;
@@ -29,7 +29,7 @@ pub use found::{
 };
 pub use member::{actions, scheme_and_port, site};
 
-/// For a saved plan that creates: why it may not be done any more.
+/// Returns the reasons why a saved creation plan can no longer be applied.
 pub fn refused(input: &Input<'_>) -> Vec<Refusal> {
     let (survey, mut findings) = (Survey::of(input.inventory), Findings::default());
     created_once(input, &survey, &mut findings);
@@ -39,7 +39,7 @@ pub fn refused(input: &Input<'_>) -> Vec<Refusal> {
     findings.refusals
 }
 
-/// A member that is made with certificates serves with them, or is not made.
+/// Checks that URL schemes match the declared certificates, so that a member with certificates really uses them.
 fn certificates_fit_urls(cluster: &Cluster, findings: &mut Findings) {
     for member in &cluster.members {
         for (of_peers, url) in [(false, cluster.client_url(member)), (true, cluster.peer_url(member))] {
@@ -48,14 +48,14 @@ fn certificates_fit_urls(cluster: &Cluster, findings: &mut Findings) {
             findings.refuse(
                 PlanRule::CertificatesFitUrls,
                 None,
-                Words { seen: format!("member {} is to be at {url}", member.name), must: why, fix },
+                Words { seen: format!("member {} would use {url}", member.name), must: why, fix },
                 None,
             );
         }
     }
 }
 
-/// The plan of a creation.
+/// Plans the creation of a cluster.
 pub fn plan(input: &Input<'_>, survey: &Survey<'_>, mut findings: Findings) -> Result<Plan, Vec<Refusal>> {
     let cluster = input.cluster;
     created_once(input, survey, &mut findings);
@@ -64,9 +64,9 @@ pub fn plan(input: &Input<'_>, survey: &Survey<'_>, mut findings: Findings) -> R
             PlanRule::NothingToAdopt,
             None,
             Words {
-                seen: "no declared host has a unit, a process or a data directory of etcd".to_owned(),
-                must: "`adopt = true` takes over a cluster that exists".to_owned(),
-                fix: "check addresses and unit name; to create a new cluster, set `adopt = false`".to_owned(),
+                seen: "no declared host has an etcd unit, process or data directory".to_owned(),
+                must: "`adopt = true` needs an existing cluster".to_owned(),
+                fix: "check the addresses and the unit name; to create a new cluster, set `adopt = false`".to_owned(),
             },
             None,
         );
@@ -84,7 +84,7 @@ pub fn plan(input: &Input<'_>, survey: &Survey<'_>, mut findings: Findings) -> R
         certificates_hold(view, &host.certificates_without_member, &fix, &mut findings);
     }
     for member in survey.members.iter().filter(|member| member.host().is_some_and(|host| host.elsewhere.unfinished)) {
-        let text = "there was no time to look for an old member in all folders of its host: see that there is none";
+        let text = "the search for an existing member on its host timed out, so check by hand that there is none";
         findings.warn(PlanRule::HostsEmpty, Some(&member.view.name), text.to_owned(), None);
     }
     let actions = actions(input, survey, &mut findings);
@@ -94,7 +94,7 @@ pub fn plan(input: &Input<'_>, survey: &Survey<'_>, mut findings: Findings) -> R
     let mut steps = vec![stage_step(input, survey, size)];
     steps.extend(preflight(&cluster.version, &actions));
     for action in actions {
-        let why = format!("{} is made from the release that was staged; it is not started yet", action.member);
+        let why = format!("{} is created from the staged release, but not started yet", action.member);
         steps.push(step(
             Action::CreateMember(Box::new(action)),
             why,
@@ -107,8 +107,8 @@ pub fn plan(input: &Input<'_>, survey: &Survey<'_>, mut findings: Findings) -> R
     Ok(assemble(input, survey, findings, steps, pins.into_values().cloned().collect()))
 }
 
-/// A member that begins beside the disk that is meant for it is hidden when that is mounted, as after a reboot; and the disk may hold
-/// data of a member already.
+/// Refuses if a new member's data disk is not mounted. Its data would be hidden once the disk is mounted, such as after
+/// a reboot, and the disk may already hold a member's data.
 pub fn disks_mounted(survey: &Survey<'_>, findings: &mut Findings) {
     for member in &survey.members {
         let data = match member.standing {
@@ -121,25 +121,31 @@ pub fn disks_mounted(survey: &Survey<'_>, findings: &mut Findings) {
             Some(member.view),
             Words {
                 seen: format!(
-                    "/etc/fstab has a disk for {place}, which is not mounted, and {} would be made below it",
+                    "/etc/fstab lists a disk for {place} that is not mounted, and {} would be created under that \
+                     mount point",
                     data.path
                 ),
-                must: "a new member is put on the disk that is meant for it, once that is seen to be empty".to_owned(),
-                fix: format!("`mount {place}`, and see why it was not; or take the line out of /etc/fstab"),
+                must: "a new member's data disk must be mounted, so that quorate can check that it is empty and write \
+                     to it"
+                    .to_owned(),
+                fix: format!(
+                    "run `mount {place}` and find out why it was not mounted, or remove the line from /etc/fstab"
+                ),
             },
             None,
         );
     }
 }
 
-/// What to do about a certificate or key that a new member could not use.
+/// Returns the hint for a certificate or key that a new member could not use.
 fn readable_by_its_account(cluster: &Cluster) -> String {
-    let files = "put certificates and keys on the host first: quorate makes none";
+    let files = "copy the certificates and keys to the host first, because quorate does not generate them";
     match cluster.runtime.service_account() {
         Some(user) => {
             format!(
-                "{files}. They have to be readable by the account {user}: where it is not there yet, make it (`useradd --system \
-                 --user-group --no-create-home --shell /usr/sbin/nologin {user}`), then `chown {user}` the keys"
+                "{files}. They must be readable by the account {user}: create it if it does not exist (`useradd \
+                 --system --user-group --no-create-home --shell /usr/sbin/nologin {user}`), then `chown {user}` the \
+                 keys"
             )
         }
         None => files.to_owned(),
@@ -150,10 +156,10 @@ pub(super) fn step(action: Action, why: String, after: Vec<Gate>, undo: Undo, es
     Step { id: StepId(0), action, why, before: Vec::new(), after, undo, estimate }
 }
 
-/// The options of members that are not there yet, read by the binary that will.
+/// Returns the step that tests the new members' options against the binary that they will run.
 pub(super) fn preflight(version: &Version, to_make: &[CreateAction]) -> Option<Step> {
     let members: Vec<MemberName> = to_make.iter().map(|create| create.member.clone()).collect();
-    let why = "an option or a value that this version does not accept is found before anything is made";
+    let why = "finds any option or value that this version rejects before anything is created";
     let action = Action::Preflight { version: version.clone(), members };
     (!to_make.is_empty()).then(|| step(action, why.to_owned(), Vec::new(), Undo::NothingToUndo, Span::from_secs(1)))
 }
@@ -166,14 +172,14 @@ fn stage_step(input: &Input<'_>, survey: &Survey<'_>, size: crate::units::Bytes)
             folder: input.cluster.runtime.store(),
             programs: programs(input.releases),
         },
-        "the binaries are on all hosts, checked, before anything is made of them".to_owned(),
+        "the binaries are staged and verified on all hosts before any member is created".to_owned(),
         Vec::new(),
         Undo::NothingToUndo,
         estimate::transfer(size),
     )
 }
 
-/// A new member's host gets the tools as well: people work there.
+/// Returns all programs of the releases. A new member's host also gets the tools, for operators to use.
 pub fn programs<'a>(releases: impl IntoIterator<Item = &'a ReleasePin>) -> Vec<String> {
     let all: BTreeSet<&String> = releases.into_iter().flat_map(|pin| pin.binaries.keys()).collect();
     all.into_iter().cloned().collect()

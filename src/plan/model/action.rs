@@ -1,4 +1,4 @@
-//! What a step does, each kind with all that it needs.
+//! The actions that a step can perform, each with its parameters.
 
 use std::collections::BTreeMap;
 
@@ -10,106 +10,108 @@ use crate::runtime::CreateSpec;
 use crate::spec::model::Verify;
 use crate::units::{Bytes, MemberName, Minor, Revision, Sha256, Span, Version};
 
-/// What a step does. Closed: the engine matches it exhaustively.
+/// What a step does. The engine matches on it exhaustively.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "type", rename_all = "kebab-case")]
 pub enum Action {
-    /// Put programs of a release beside what is there, on several hosts at once. Nothing that runs is touched.
+    /// Copy a release's programs to several hosts in parallel, next to the existing ones. Does not affect running
+    /// members.
     Stage {
         version: Version,
         members: Vec<MemberName>,
         folder: String,
-        /// Those that a later step uses on the host; the rest would only cost time and room.
+        /// The programs that a later step uses on the host. The others would only waste time and disk space.
         programs: Vec<String>,
     },
-    /// Run the new binary's own flag parser on each member's real arguments.
+    /// Test each member's actual arguments against the new binary's flag parser.
     Preflight {
         version: Version,
         members: Vec<MemberName>,
     },
-    /// Keep each member's old binary, and lay the new one beside it, so that a swap is one rename. Nothing that runs is
-    /// touched.
+    /// Keep a copy of each member's old binary and stage the new one next to it, so that the swap is a single rename.
+    /// Does not affect running members.
     Prepare {
         members: Vec<MemberName>,
     },
     Backup(BackupAction),
-    /// Ask all members for `HashKV` at one revision and compare.
+    /// Compare the `HashKV` of all members at one revision.
     CompareData {
         moment: Moment,
     },
-    /// Put one key through the v3 API and delete it again, where nothing was ever written: a new version takes a database
-    /// without any write for lost data.
+    /// Put and delete one key through the v3 API, in a cluster that has never had a v3 write. A newer version treats a
+    /// database without any write as data loss.
     FirstWrite(FirstWrite),
-    /// Delete all keys of the v2 API, for the next minor has none. The backup before it holds them.
+    /// Delete all v2 keys, because the next minor version has no v2 store. The preceding backup contains them.
     DeleteV2Keys {
-        /// A member that serves that API.
+        /// A member that serves the v2 API.
         through: MemberName,
-        /// As counted when the plan was made.
+        /// The number of keys at planning time.
         keys: u64,
-        /// Paths whose names begin with `_`: no listing shows them.
+        /// The paths whose names start with `_`, which listings do not show.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         hidden: Vec<String>,
-        /// What goes with them: `user root`, `role guest`, `directory /empty`.
+        /// Other v2 content that is deleted too, such as `user root`, `role guest` or `directory /empty`.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         others: Vec<String>,
     },
-    /// Raft no-ops until each of these members has taken a raft snapshot that covers all that is in its log when the step
-    /// begins. Nothing of the data changes.
+    /// Propose raft no-ops until each of these members has taken a raft snapshot that covers its whole log as of the
+    /// start of the step. Does not change any data.
     TakeRaftSnapshots(RaftSnapshots),
-    /// Tell etcd to go down one minor (`downgrade validate`, then `enable`): the leader takes the cluster version down, and
-    /// each member the version of its storage. No member is stopped.
+    /// Enable a downgrade by one minor version (`downgrade validate`, then `enable`). The leader lowers the cluster
+    /// version, and each member lowers its storage version. No member is stopped.
     EnableDowngrade(DowngradeOrder),
-    /// Take that back (`downgrade cancel`): once all members run the newer minor, the cluster version goes up again.
+    /// Cancel the downgrade (`downgrade cancel`). The cluster version advances again once all members run the newer
+    /// minor version.
     CancelDowngrade(DowngradeOrder),
-    /// Replace the older binary that a package has installed. A member that serves is not restarted.
+    /// Replace an older binary that a package installed. A serving member is not restarted.
     RepairBinary(BinaryRepair),
-    /// Stop, swap, start one member.
+    /// Stop one member, swap its binary, and start it.
     Member(MemberAction),
     CreateMember(Box<CreateAction>),
-    /// Start members that were just made, at once: none can be healthy alone.
+    /// Start newly created members at the same time, because none can become healthy alone.
     StartTogether {
         members: Vec<MemberName>,
     },
-    /// Lay a copy of each member's rollback point beside its data directory. Nothing that runs is touched, and the point
-    /// itself stays as it is.
+    /// Stage a copy of each member's rollback point next to its data directory. Does not affect running members or the
+    /// rollback point itself.
     ReadyData {
-        /// As in [`Replacement::id`].
+        /// See [`Replacement::id`].
         id: Option<String>,
         members: BTreeMap<MemberName, MemberReplacement>,
     },
-    /// Stop all members at the same time. Only in a plan whose [`Kind::may_stop_all`]. Where one does not stop, those that
-    /// did are started again.
+    /// Stop all members at the same time. Allowed only if [`Kind::may_stop_all`] is true for the plan. If one fails to
+    /// stop, the others are started again.
     StopAll {
         members: Vec<MemberName>,
         timeout: Span,
     },
-    /// Write the note beside every data directory, on all hosts: before the first is replaced, and again, with the next
-    /// phase, before the first member is started.
+    /// Write the marker file next to every data directory. This happens before the first directory is replaced, and
+    /// again with the next phase before the first member starts.
     MarkReplacement(Box<Replacement>),
-    /// Make each member's data directory out of a backup, beside its own. Nothing that runs is touched.
+    /// Restore the backup into a new data directory next to each member's current one. Does not affect running members.
     LayRestored(Box<RestoreAction>),
-    /// Other data in the place of one stopped member's.
+    /// Replace the data of one stopped member.
     ReplaceData(Box<ReplaceAction>),
-    /// Every member holds what the backup holds.
+    /// Check that every member's data matches the backup.
     CompareRestored {
         backup: Box<RestoreSource>,
     },
-    /// Remove the notes: all members serve.
+    /// Remove the marker files once all members are serving.
     EndReplacement {
-        /// The run that had begun it, where nothing of it is done.
+        /// The run that started the replacement, if it is canceled before any data was replaced.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         gives_up: Option<String>,
         members: BTreeMap<MemberName, MemberReplacement>,
     },
-    /// Nothing is done; the gates of the step are what completes the rung.
+    /// Do nothing. The step's gates complete the rung.
     Finish {
         version: Version,
         minor: Minor,
     },
 }
 
-/// The binary of one member, which a package has replaced with an older one.
+/// The repair of a member's binary that a package replaced with an older one.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct BinaryRepair {
@@ -121,61 +123,62 @@ pub struct BinaryRepair {
     pub old_sha256: Sha256,
     pub new_sha256: Sha256,
     pub staged: String,
-    /// The member does not serve. Its unit is stopped first, to end a crash loop, and a later step starts it.
+    /// The member is not serving. Its unit is stopped first to end any crash loop, and a later step starts it.
     pub is_down: bool,
 }
 
-/// What etcd is told about going down, or was.
+/// A downgrade to enable or cancel in etcd.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct DowngradeOrder {
-    /// The minor that the cluster goes down to.
+    /// The target minor version of the downgrade.
     pub to: Minor,
-    /// The fact of `modules/etcd` that says how.
+    /// The fact in `modules/etcd` that describes the downgrade.
     pub fact: String,
-    /// For etcd to answer, and to have done it.
+    /// The timeout for etcd to respond and apply the request.
     pub within: Span,
 }
 
-/// The key of [`Action::FirstWrite`]. Should the run end between the two, it is left, and holds nothing.
+/// The key that [`Action::FirstWrite`] writes. If the run is interrupted between the put and the delete, the key
+/// remains with an empty value.
 pub const FIRST_KEY: &str = "quorate-first-write";
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct FirstWrite {
-    /// The hazard of the rung that it clears.
+    /// The hazard of the rung that the write clears.
     pub hazard: String,
-    /// Those who have to have it before one of them is stopped.
+    /// The members that must have applied the write before any of them is stopped.
     pub members: Vec<MemberName>,
-    /// For all of it.
+    /// The timeout for the whole step.
     pub within: Span,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct RaftSnapshots {
-    /// The hazard of the rung that they clear.
+    /// The hazard of the rung that the snapshots clear.
     pub hazard: String,
     #[serde(default)]
     pub v2_keys: V2KeysInSnapshot,
-    /// The v2 entries that the new version can replay. A member whose WAL holds no others needs no snapshot. Without this
-    /// field, every member takes one.
+    /// The v2 entries that the new version can replay. A member whose WAL has no others needs no snapshot. If this
+    /// field is absent, every member takes one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub accepted: Option<V2Entries>,
-    /// By member: entries between two raft snapshots, as it is configured.
+    /// Each member's configured number of entries between raft snapshots.
     pub members: BTreeMap<MemberName, u64>,
-    /// As many no-ops as it takes, by what was seen; for people.
+    /// The estimated number of no-ops needed. Informational only.
     pub no_ops: u64,
-    /// For all of it.
+    /// The timeout for the whole step.
     pub within: Span,
 }
 
-/// Whether keys of the v2 API may be in the raft snapshots that are taken.
+/// Whether the raft snapshots may contain v2 keys.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum V2KeysInSnapshot {
-    /// The new version ends at its start when it finds some.
+    /// The new version exits at startup if it finds v2 keys.
     #[default]
     Refused,
     Kept,
@@ -194,10 +197,10 @@ pub enum Moment {
 pub struct BackupAction {
     pub member: MemberName,
     pub verify: Verify,
-    /// A snapshot of the v3 key space, not older than this revision.
+    /// A snapshot of the v3 key space, with the minimum revision that it must have.
     pub v3: Option<V3Backup>,
     pub v2: Option<V2Backup>,
-    /// The release whose tools take and restore it.
+    /// The release whose tools take and restore the backup.
     pub tools: Version,
 }
 
@@ -205,7 +208,7 @@ pub struct BackupAction {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct V3Backup {
     pub not_older_than: Revision,
-    /// How the restored copy is compared: the live version has `HashKV`, or all keys are read.
+    /// Whether the restored copy is compared by `HashKV`. If the live version lacks it, all keys are read instead.
     pub compare_by_hash_kv: bool,
 }
 
@@ -214,7 +217,7 @@ pub struct V3Backup {
 pub struct V2Backup {
     pub data_dir: String,
     pub wal_dir: Option<String>,
-    /// Estimated; for people.
+    /// The estimated size. Informational only.
     pub size: Option<Bytes>,
 }
 
@@ -227,10 +230,10 @@ pub struct CreateAction {
     pub staged_dir: String,
     pub data_dir: String,
     pub args: Vec<String>,
-    /// The account it runs as (systemd).
+    /// The account that the member runs as (systemd only).
     pub user: Option<String>,
-    /// The unit file as it will be written (systemd).
+    /// The content of the unit file to write (systemd only).
     pub unit_file: Option<String>,
-    /// What all of this is made from.
+    /// The inputs from which the other fields are derived.
     pub spec: CreateSpec,
 }

@@ -1,45 +1,47 @@
-//! Gates: what must hold before and after a step.
+//! Gates: the conditions that must pass before and after a step.
 
 use serde::{Deserialize, Serialize};
 
 use crate::observe::inventory::ListedMembers;
 use crate::units::{Bytes, MemberName, Minor, RaftIndex, Sha256, Span, Version};
 
-/// Something that must hold. Judged by [`crate::execute`] on fresh observations, by pure functions.
+/// A condition that must pass. [`crate::execute`] evaluates it with a pure function of a fresh observation.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "type", rename_all = "kebab-case")]
 pub enum Gate {
-    /// Every member answers, says it is healthy, and no alarm is raised.
+    /// Every member responds and reports healthy, and no alarm is active.
     AllHealthy { within: Span },
-    /// The same of a restored cluster, which may be full: what it was made of holds that alarm as well.
+    /// Every member of a restored cluster responds and reports healthy. A NOSPACE alarm is allowed, because the backup
+    /// may contain one.
     AllServe { within: Span },
-    /// All see the same leader.
+    /// All members report the same leader.
     OneLeader { within: Span },
-    /// The member list is this one, on every member.
+    /// Every member reports this member list.
     MemberList { members: ListedMembers, within: Span },
-    /// Without this member the other voters hold quorum, all healthy and caught up.
+    /// Without this member, the healthy and caught-up voters still form a quorum.
     QuorumWithout { member: MemberName, within: Span },
-    /// The member runs this binary and says so.
+    /// The member runs this binary and reports this version.
     RunsVersion { member: MemberName, version: Version, sha256: Sha256, within: Span },
     /// The member's raft index is at most `entries` behind the leader's.
     CaughtUp { member: MemberName, entries: RaftIndex, within: Span },
-    /// All stay healthy for so long.
+    /// All members stay healthy for this duration.
     Soak { span: Span },
-    /// The guides' wait for large v2 data.
+    /// The wait that etcd's upgrade guides recommend for a large v2 store.
     V2Settle { span: Span, size: Bytes, source: String },
-    /// The cluster version has moved, on every member.
+    /// Every member reports this cluster version.
     ClusterVersion { minor: Minor, within: Span },
-    /// Members that still run a newer minor have brought their storage down to this one, which older binaries read.
+    /// Members that still run a newer minor version have migrated their storage to this one, which older binaries can
+    /// read.
     StorageReadable { minor: Minor, within: Span },
-    /// These members answer, are healthy, and see one leader that is among them. The others may be down.
+    /// These members respond, are healthy, and agree on a leader among themselves. The others may be down.
     Serving { members: Vec<MemberName>, within: Span },
-    /// The created cluster's members are the declared ones.
+    /// The members of the created cluster are exactly the declared ones.
     DeclaredMembers { names: Vec<MemberName>, within: Span },
 }
 
 impl Gate {
-    /// The bound of the wait.
+    /// Returns the gate's timeout, or its duration if it is a fixed wait.
     pub fn within(&self) -> Span {
         match self {
             Self::AllHealthy { within }

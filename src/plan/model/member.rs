@@ -1,4 +1,4 @@
-//! What is done to one member: which binary, in which role, operation by operation.
+//! The change to one member: its binary, its role and the operations to perform.
 
 use serde::{Deserialize, Serialize};
 
@@ -15,40 +15,42 @@ pub struct MemberAction {
     pub from: Version,
     pub to: Version,
     pub binary: BinaryChange,
-    /// In this order, each journaled.
+    /// The operations, in order. Each one is journaled.
     pub operations: Vec<Operation>,
     pub on_failure: OnFailure,
-    /// How the member gets back to the older minor where its data cannot go with it: it leaves the cluster, and joins it
-    /// again, empty. On the way up that is the way back; on the way back it is what the operations do. Also the note that lies
-    /// beside its data meanwhile.
+    /// How the member returns to an older minor version that cannot read its data: it leaves the cluster and rejoins
+    /// with an empty data directory. In an upgrade this is the step's rollback; in a rollback it is what the operations
+    /// do. It is also the content of the marker file next to the data during the re-add.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub readd: Option<Box<Replacement>>,
-    /// Its files become these while it is down; and what they were again where it is put back.
+    /// The edits to the member's settings files. They are applied while it is stopped, and reverted if it is rolled
+    /// back.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub settings: Option<SettingsChange>,
 }
 
 impl MemberAction {
-    /// The re-adding that this step performs or finishes.
+    /// Returns the re-add that this step performs or finishes.
     pub fn readds(&self) -> Option<&Replacement> {
         let begins = |operation: &Operation| matches!(operation, Operation::StartJoining { .. });
         self.readd.as_deref().filter(|_| self.operations.iter().any(begins))
     }
 
-    /// Its binary is what it should be, and it is started again, or at last, for other options: these alone change, and go back.
+    /// Returns whether the member already has the right binary and is started or restarted only to change its options.
+    /// A rollback then reverts only the options.
     pub fn keeps_its_binary(&self) -> bool {
         let starts = self.operations.iter().any(|operation| matches!(operation, Operation::Start { .. }));
         let has_another_reason = !self.only_starts() || self.settings.is_some();
         self.from == self.to && self.binary.old_sha256.is_none() && starts && has_another_reason
     }
 
-    /// The member is down and only has to be started, on the binary that is in place.
+    /// Returns whether the member is down and only has to be started on its installed binary.
     pub fn only_starts(&self) -> bool {
         !self.operations.iter().any(|operation| matches!(operation, Operation::Stop { .. } | Operation::SwapBinary))
     }
 }
 
-/// As seen when the plan was made; the order among members is decided again by who leads at the time.
+/// The member's role at planning time. During the run, the order of members follows the current leader.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "PlanRole"))]
 #[serde(rename_all = "kebab-case")]
@@ -61,13 +63,13 @@ pub enum Role {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct BinaryChange {
-    /// The path that is started.
+    /// The path that the member is started from.
     pub path: String,
     pub old_sha256: Option<Sha256>,
     pub new_sha256: Sha256,
-    /// Where the new one was staged.
+    /// The path of the staged new binary.
     pub staged: String,
-    /// Where the old one is kept.
+    /// The path where the old binary is kept.
     pub kept: String,
 }
 
@@ -76,34 +78,34 @@ pub struct BinaryChange {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "type", rename_all = "kebab-case")]
 pub enum Operation {
-    /// Where the version can and the member leads at that moment: leadership goes to another healthy voter.
+    /// Transfer leadership to another healthy voter, if the member is the leader and its version supports that.
     HandOver {
         how: HandOver,
     },
     Stop {
         timeout: Span,
     },
-    /// The data directory as it is while the member is stopped, copied beside it as `FROM.quorate-RUN-vVERSION`.
+    /// Copy the stopped member's data directory next to itself, as `FROM.quorate-RUN-vVERSION`.
     CopyDataDir {
         from: String,
         wal_dir: Option<String>,
         size: Bytes,
     },
     SwapBinary,
-    /// The files that set its options, after the binary: what is cut off between the two is the new binary with the old
-    /// settings, and any look at the member shows what they lack.
+    /// Rewrite the member's settings files, after the binary swap. An interruption between the two leaves the new
+    /// binary with the old settings, which the next observation detects.
     RewriteSettings,
     Start {
         timeout: Span,
     },
-    /// The note is written beside its data; then a healthy peer takes it off the list of members, by its id.
+    /// Write the marker file next to the member's data, then remove the member by ID through a healthy peer.
     LeaveCluster,
-    /// A healthy peer adds it to the list again, with the same peer URLs, as a new member.
+    /// Add the member again through a healthy peer, as a new member with the same peer URLs.
     JoinCluster,
-    /// What it had is moved aside; an empty data directory takes the place.
+    /// Move the member's data aside and create an empty data directory.
     SetDataAside,
-    /// Started as a member that joins a cluster that is there, whatever its configuration says of that; the configuration
-    /// stays as it is. Once it answers, the note is removed.
+    /// Start the member so that it joins the existing cluster, whatever its configuration sets. The configuration is
+    /// left unchanged. The marker file is removed once the member responds.
     StartJoining {
         timeout: Span,
     },
@@ -115,8 +117,8 @@ pub enum Operation {
 pub enum HandOver {
     /// `MoveLeader` is called before the stop.
     MoveLeader,
-    /// etcd hands over by itself when it is stopped.
+    /// etcd transfers leadership itself when it is stopped.
     AtStop,
-    /// The version cannot: an election follows.
+    /// The version cannot transfer leadership, so an election follows.
     None,
 }

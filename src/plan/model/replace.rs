@@ -1,13 +1,13 @@
-//! What a rollback of a whole cluster and a restore share: all members down at once, at a person's wish, and other data
-//! put in the place of theirs. And the re-adding of one member, whose data cannot go back with it.
+//! Data replacement, shared by a whole-cluster rollback and a restore: at the user's request, all members are stopped
+//! at once and their data is replaced. It also covers re-adding one member whose data the older version cannot read.
 //!
-//! Nothing is deleted. Beside each data directory `DATA`:
+//! Nothing is deleted. Next to each data directory `DATA`:
 //!
-//! - `DATA.quorate-in-ID` is what will take its place, laid ready while the members still run;
-//! - `DATA.quorate-replaced-ID` is what it was, moved aside;
-//! - `DATA.quorate-replacing` is the note: it lies beside **every** data directory before the first is replaced (where one
-//!   member is re-added: beside its own, before it leaves the cluster), and is removed when all members serve again. Whoever finds one knows all that is needed to finish, without any state of
-//!   its own.
+//! - `DATA.quorate-in-ID` is the incoming data, staged while the members are still running;
+//! - `DATA.quorate-replaced-ID` is the previous data, moved aside;
+//! - `DATA.quorate-replacing` is the marker file. It is written next to **every** data directory before the first is
+//!   replaced, and removed when all members are serving again. In a re-add it is written only for that member, before
+//!   it leaves the cluster. It holds everything that a run needs to finish the replacement without local state.
 
 use std::collections::BTreeMap;
 
@@ -18,42 +18,43 @@ use crate::observe::inventory::ListedMember;
 use crate::observe::settings::SettingsChange;
 use crate::units::{Bytes, MemberName, Version};
 
-/// Format of the note. One that does not match is not acted on.
+/// The format version of the marker file. A marker with another version is refused.
 pub const REPLACEMENT_FORMAT: u32 = 1;
 
-/// The note beside the data directories while they are replaced.
+/// The content of the marker file that is kept next to each data directory during a replacement.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "PlanReplacement"))]
 pub struct Replacement {
     pub format: u32,
     pub kind: ReplacementKind,
-    /// Part of the name of everything that is laid ready or moved aside. `None` in a plan that begins a replacement: it
-    /// is the id of its run. A note on a host always has it.
+    /// The ID in the name of everything that is staged or moved aside. `None` in a plan that starts a replacement,
+    /// which then uses its run's ID. A marker file on a host always has it.
     pub id: Option<String>,
     pub phase: ReplacementPhase,
     pub from: Version,
     pub to: Version,
-    /// Another one, which had replaced data of members already when this was begun in its stead: from then on not all have what they
-    /// had, and it can only be finished.
+    /// An earlier replacement that had already replaced some members' data when this one superseded it. Some members no
+    /// longer have their original data, so this replacement cannot be canceled.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub over: Option<String>,
-    /// What takes the place of the data, for people: the runs of the rollback points, the id of a backup.
+    /// The source of the new data, for display: the runs that took the rollback points, or a backup ID.
     pub source: String,
-    /// What a restore adds to the revision. A run that resumes it must add the same, or members would differ.
+    /// The amount that a restore adds to the revision. A run that resumes it must add the same amount, or members would
+    /// differ.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bump_revision: Option<u64>,
-    /// Exactly a quorum: they are started first, together.
+    /// The members that are started first, together. They are exactly a quorum.
     pub first: Vec<MemberName>,
-    /// The others, one by one, in this order.
+    /// The other members, started one at a time in this order.
     pub then: Vec<MemberName>,
-    /// The list of members as it will be; empty where it is not known before they serve. Of a re-adding: the member as it was
-    /// listed before.
+    /// The member list after the replacement; empty if it is unknown until the members are serving. For a re-add, the
+    /// member's previous entry.
     pub member_list: Vec<ListedMember>,
     pub members: BTreeMap<MemberName, MemberReplacement>,
 }
 
 impl Replacement {
-    /// The command that finishes it.
+    /// Returns the command that finishes the replacement.
     pub fn command(&self) -> String {
         match self.kind {
             ReplacementKind::Rollback => "quorate rollback".to_owned(),
@@ -62,14 +63,15 @@ impl Replacement {
         }
     }
 
-    /// Of a re-adding: who it is, and what the cluster listed it as before.
+    /// For a re-add, returns the member's name, its replacement and its previous member list entry.
     pub fn readded(&self) -> Option<(&MemberName, &MemberReplacement, &ListedMember)> {
         let (name, member) = self.members.first_key_value().filter(|_| self.kind == ReplacementKind::Readd)?;
         let before = self.member_list.iter().find(|listed| listed.name == name.as_str())?;
         Some((name, member, before))
     }
 
-    /// Its source came from a host: what is no id is not put into a command line.
+    /// Returns the backup ID for use in a command line. `source` comes from a host, so anything that is not a valid ID
+    /// is replaced by a placeholder.
     fn backup(&self) -> &str {
         let is_id = |text: &str| {
             let plain = text.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c));
@@ -85,20 +87,21 @@ impl Replacement {
 pub enum ReplacementKind {
     Rollback,
     Restore,
-    /// One member: it leaves the cluster, and joins it again, empty, with an older binary. The cluster serves meanwhile.
+    /// One member leaves the cluster and rejoins with an empty data directory and an older binary. The cluster keeps
+    /// serving.
     Readd,
 }
 
-/// How far it is, as far as all hosts were told.
+/// The phase of the replacement that all hosts have recorded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum ReplacementPhase {
-    /// No member may run: some have their new data, some their old.
+    /// No member may run, because some have their new data and others their old.
     Replacing,
-    /// All have their new data; the first quorum is being started. Nobody else may run yet.
+    /// All members have their new data, and the first quorum is starting. No other member may run yet.
     Starting,
-    /// The first quorum has served: from here on it is a cluster like any other, and the rest joins it.
+    /// The first quorum has served. The cluster now operates normally, and the remaining members join it.
     Joining,
 }
 
@@ -107,25 +110,25 @@ pub enum ReplacementPhase {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct MemberReplacement {
     pub data_dir: String,
-    /// Outside the data directory.
+    /// The WAL directory, if it is outside the data directory.
     pub wal_dir: Option<String>,
-    /// It had no data that could be moved aside.
+    /// The member had no data to move aside.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub was_empty: bool,
     /// A disk was mounted at the data directory.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub was_mount_point: bool,
-    /// The rollback point whose copy takes the place. It is copied, never moved, so that it stays usable until the end.
-    /// `None`: what takes the place lies ready already (a restored directory).
+    /// The rollback point that replaces the data. It is copied, never moved, so that it stays usable until the end.
+    /// `None` if the new data is already staged, as in a restore.
     pub copy_of: Option<DataCopy>,
-    /// Rollback points that were taken after that one: what they are of is given up.
+    /// The rollback points taken after that one. They belong to the history that is abandoned.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub given_up: Vec<String>,
-    /// Of what is copied, as far as it is known; for bounds and for people.
+    /// The size of the copied data, as far as it is known. Used for timeouts and display.
     pub size: Bytes,
-    /// The binary that is put in place too.
+    /// The binary that is installed with the data.
     pub binary: Option<BinaryChange>,
-    /// The files that set its options, as they were with that binary.
+    /// The edits that return the settings files to their state under that binary.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub settings: Option<SettingsChange>,
 }
@@ -135,16 +138,16 @@ pub struct MemberReplacement {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct DataCopy {
     pub data: String,
-    /// Of a WAL directory outside the data directory.
+    /// The copy of a WAL directory that is outside the data directory.
     pub wal: Option<String>,
 }
 
-/// One member that is down: other data takes the place of its own, then, perhaps, another binary.
+/// Replace the data of one stopped member, and then its binary if needed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct ReplaceAction {
     pub member: MemberName,
-    /// As in [`Replacement::id`].
+    /// See [`Replacement::id`].
     pub id: Option<String>,
     pub from: Version,
     pub to: Version,

@@ -1,5 +1,5 @@
-//! What a restore of a whole cluster has beside what it shares with a rollback ([`super::replace`]): the backup, and the data
-//! directories that are made of it while the members still run.
+//! The parts of a whole-cluster restore that it does not share with a rollback ([`super::replace`]): the backup, and
+//! the data directories built from it while the members are still running.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -10,27 +10,28 @@ use crate::knowledge::RestoreMeans;
 use crate::observe::inventory::HashKv;
 use crate::units::{Bytes, ClusterId, ClusterName, MemberName, Minor, Revision, Sha256, Version};
 
-/// The backup that is restored, and what it was found to hold.
+/// The backup to restore, and what it contains.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct RestoreSource {
     pub id: String,
-    /// Its folder on the controller, or the snapshot file.
+    /// The backup's directory on the controller, or the snapshot file.
     pub path: PathBuf,
     pub cluster: ClusterName,
-    /// As etcd told it.
+    /// The cluster ID that etcd reported when the backup was taken.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cluster_id: Option<ClusterId>,
-    /// RFC 3339, UTC.
+    /// When the backup was taken, in RFC 3339 format and UTC.
     pub taken_at: String,
-    /// Whom it was taken from, and what that ran.
+    /// The member that the backup was taken from. `version` is the version that it ran.
     pub member: MemberName,
     pub version: Version,
     pub proof: Proof,
     pub v3: Option<SavedV3>,
     pub v2: Option<SavedV2>,
-    /// Set for a plain snapshot file, which records little about its origin. `cluster` is then the cluster that is restored,
-    /// `taken_at` is the file's modification time, `member` is `unknown`, and `version` only selects the restore rule.
+    /// Set for a plain snapshot file, which records little about its origin. `cluster` is then the cluster being
+    /// restored, `taken_at` is the file's modification time, `member` is `unknown`, and `version` only selects the
+    /// restore rule.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub snapshot_file: Option<SnapshotFile>,
     /// The restore raises the revision by this much, and marks all earlier revisions compacted.
@@ -46,14 +47,14 @@ pub struct SnapshotFile {
     pub minor: Option<Minor>,
 }
 
-/// How it is known what the backup holds.
+/// How the backup's content was determined.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "PlanProof"))]
 #[serde(rename_all = "kebab-case")]
 pub enum Proof {
-    /// It was restored and started in a scratch place, with the release that it is restored to.
+    /// By a test restore: it was restored and started in a scratch directory, with the target release.
     Trial,
-    /// By its manifest: the spec says `verify = "hash"`, or the release is not at hand yet.
+    /// From its manifest, because the spec sets `verify = "hash"` or the release has not been fetched yet.
     Manifest,
 }
 
@@ -61,15 +62,15 @@ pub enum Proof {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct SavedV3 {
     pub size: Bytes,
-    /// Without a trial restore, the one that it holds at least.
+    /// The snapshot's revision. Without a test restore, this is a lower bound.
     pub revision: Revision,
-    /// Number and digest of all keys, where they were read.
+    /// The count and digest of all keys, if they were read.
     pub keys: Option<(u64, Sha256)>,
     pub hash_kv: Option<HashKv>,
-    /// Kinds of alarms that were raised when it was taken, as far as the trial restore showed them.
+    /// The kinds of alarm that were active when the backup was taken, if the test restore showed any.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub alarms: BTreeSet<String>,
-    /// etcd had been told to go down to this minor when it was taken, and remembers that (3.6+).
+    /// The target of a downgrade that was enabled when the backup was taken, which the snapshot records (3.6+).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub told_down_to: Option<Minor>,
     /// The keys look as if kube-apiserver wrote them.
@@ -85,7 +86,7 @@ pub struct SavedV2 {
 }
 
 impl RestoreSource {
-    /// The etcd version that wrote it, as precisely as that is known.
+    /// Returns the etcd version that wrote the backup, as precisely as it is known.
     pub(crate) fn written_by(&self) -> String {
         match &self.snapshot_file {
             None => self.version.to_string(),
@@ -94,21 +95,21 @@ impl RestoreSource {
         }
     }
 
-    /// Of all files.
+    /// Returns the total size of the backup's files.
     pub fn size(&self) -> Bytes {
         let v2 = self.v2.as_ref().map_or(0, |v2| v2.size.0);
         Bytes(self.v3.as_ref().map_or(0, |v3| v3.size.0).saturating_add(v2))
     }
 }
 
-/// Make a data directory for each member out of the backup, beside its own, on all hosts at once.
+/// Build a data directory from the backup next to each member's current one, on all hosts in parallel.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct RestoreAction {
-    /// As in [`super::Replacement::id`]; part of the new cluster's token.
+    /// See [`super::Replacement::id`]. Also part of the new cluster's token.
     pub id: Option<String>,
     pub backup: String,
-    /// Whose tools do it.
+    /// The release whose tools perform the restore.
     pub version: Version,
     pub means: RestoreMeans,
     pub members: BTreeMap<MemberName, RestoreMember>,
@@ -120,6 +121,6 @@ pub struct RestoreMember {
     pub data_dir: String,
     pub wal_dir: Option<String>,
     pub peer_urls: Vec<String>,
-    /// Whom the data shall belong to where there is no data directory yet.
+    /// The owner of the restored data, if the member has no data directory yet.
     pub user: Option<String>,
 }

@@ -1,5 +1,5 @@
-//! Climb: the way to a version several steps up, or down. What comes first is planned; the rungs after it are foreseen, from
-//! what the members will be by then, so that whatever stands in the way of a later one is known before anything starts.
+//! Plans a multi-version upgrade or downgrade. The first leg is planned in full. The later ones are forecast from the
+//! members' predicted state, so that anything that would block them is found before the run starts.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -22,11 +22,12 @@ use crate::settings::{Wanted, rewrite};
 use crate::spec::model::{Cluster, SettingsPolicy, Toggle, Verify};
 use crate::units::{Bytes, MemberName, Minor, Version};
 
-/// The versions that are taken one after the other, the declared one last. It is alone where it is one step away, or where
-/// there is no way to it: what is wrong then is found when it is planned.
+/// Returns the versions to install in order, ending with the declared one. Returns only the declared version if it is
+/// one leg away, or if there is no path to it; planning that leg then reports the problem.
 ///
-/// Of a minor in between it is the release that members run already, else the one that the spec names (`via`), else the latest
-/// patch that is known. Where a rung demands a newer patch of the minor it leads from, that one comes first.
+/// For each intermediate minor version, the release is the one that members already run, otherwise the one in `via`,
+/// otherwise the latest known patch. If a rung requires a newer patch of its starting minor version, that patch comes
+/// first.
 pub fn legs(cluster: &Cluster, inventory: &Inventory, knowledge: &Knowledge) -> Vec<Version> {
     let declared = &cluster.version;
     let survey = Survey::of(inventory);
@@ -34,8 +35,8 @@ pub fn legs(cluster: &Cluster, inventory: &Inventory, knowledge: &Knowledge) -> 
     legs.unwrap_or_else(|| vec![declared.clone()])
 }
 
-/// Releases that are needed on the way down beside those that it leads to: the one that runs now restores the first backup on
-/// trial, and the later backups are restored by those that were gone down to.
+/// Returns the extra release that a downgrade needs: the running one, for the test restore of the first backup. Later
+/// backups are restored with releases that are on the path anyway.
 pub fn tools_on_the_way_down(cluster: &Cluster, inventory: &Inventory, knowledge: &Knowledge) -> Option<Version> {
     let survey = Survey::of(inventory);
     let live = survey.agreed(|etcd| etcd.cluster_version.clone())??.minor();
@@ -44,8 +45,8 @@ pub fn tools_on_the_way_down(cluster: &Cluster, inventory: &Inventory, knowledge
     (cluster.backup.verify == Verify::Restore).then(|| descent::leaves(rung, &survey))
 }
 
-/// As far down as etcd's own call leads. Members that are above the cluster version come down to it first; where all are,
-/// and it is about to follow them, that comes before.
+/// Returns the legs of a downgrade, as far as etcd supports one. Members above the cluster version are downgraded to it
+/// first. If all members are above it and it is about to advance, that upgrade is finished first.
 fn descend(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge) -> Option<Vec<Version>> {
     let declared = &cluster.version;
     let live = survey.agreed(|etcd| etcd.cluster_version.clone())??.minor();
@@ -75,14 +76,15 @@ fn climb(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge) -> Optio
         let next = knowledge.next_minor(minor)?;
         let to =
             if next == declared.minor() { declared.clone() } else { version_of(next, cluster, survey, knowledge)? };
-        // Later on, the spec may name what is too old: then the rung after it is refused.
+        // Only the first rung gets an extra patch leg. If `via` sets too old a patch for a later minor version, the
+        // following rung is refused.
         if legs.is_empty()
             && let Some(rung) = knowledge.rung(minor, next)
         {
             legs.extend(patch_first(rung, minor, &to, cluster, survey, knowledge));
         }
         for _ in 0..v2_content::restarts_before(cluster, survey, knowledge, minor, &to) {
-            // On the release that all run by then: a leg that leads nowhere else.
+            // A leg that only restarts the members, on the release that they run by then.
             legs.extend(legs.last().cloned().or_else(|| whole_at(minor, survey)));
         }
         legs.push(to);
@@ -91,7 +93,7 @@ fn climb(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge) -> Optio
     (legs.last() == Some(declared)).then_some(legs)
 }
 
-/// What all members run, where that is one release of this minor.
+/// Returns the release that all members run, if it is the same on all and belongs to `minor`.
 fn whole_at(minor: Minor, survey: &Survey<'_>) -> Option<Version> {
     survey.agreed(|etcd| etcd.server_version.clone()).filter(|version| version.minor() == minor)
 }
@@ -105,7 +107,7 @@ fn best<'a>(minor: Minor, cluster: &'a Cluster, knowledge: &'a Knowledge) -> Opt
     cluster.via.get(&minor).or_else(|| knowledge.latest(minor))
 }
 
-/// The patch that all members have to be brought to before the rung, where it demands one.
+/// Returns the patch release that all members must be upgraded to before the rung, if it requires one.
 fn patch_first(
     rung: &KnownRung,
     minor: Minor,
@@ -120,24 +122,25 @@ fn patch_first(
     });
     let needed = needed.max()?;
     let mut versions = survey.serving().map(|(_, etcd)| &etcd.server_version);
-    // Half way up already: the rung is what has to be finished.
+    // If the rung is already partly done, it has to be finished instead.
     let is_whole = survey.serving().all(|(_, etcd)| etcd.server_version.minor() == minor);
     let patch = best(minor, cluster, knowledge)?;
     (is_whole && versions.any(|version| version < needed) && patch >= needed).then(|| patch.clone())
 }
 
-/// The legs to the minor that is asked for; all of them where none leads there, or the cluster is there.
+/// Returns the legs up to the minor version in `input.until`, or all legs if none reaches it or the cluster is already
+/// there.
 pub fn until<'l>(legs: &'l [Version], input: &Input<'_>) -> &'l [Version] {
     let live = Survey::of(input.inventory).agreed(|etcd| etcd.cluster_version.clone()).flatten();
     let Some(minor) = input.until.filter(|minor| live.is_none_or(|live| live.minor() != *minor)) else { return legs };
-    // Of several legs of a minor the first is the rung to it: a restart that follows belongs to the next rung.
+    // The first leg of a minor version is the rung to it. A restart after that belongs to the next rung.
     let reached = legs.iter().position(|leg| leg.minor() == minor);
     reached.map_or(legs, |reached| &legs[..=reached])
 }
 
-/// Plans the first leg, and foresees the others.
+/// Plans the first leg and forecasts the rest.
 pub fn plan(input: &Input<'_>, legs: &[Version]) -> Result<Plan, Vec<Refusal>> {
-    // What the declared version does not know matters once it is gone to.
+    // Options that the declared version lacks matter only if the plan goes all the way to it.
     let gone = if legs.last() == Some(&input.cluster.version) { settings_that_end(input) } else { Vec::new() };
     if !gone.is_empty() {
         return Err(gone);
@@ -149,11 +152,11 @@ pub fn plan(input: &Input<'_>, legs: &[Version]) -> Result<Plan, Vec<Refusal>> {
     let survey = Survey::of(input.inventory);
     let is_given_up = v2_content::is_given_up(input.cluster, &survey);
     let decided = survey.agreed(|etcd| etcd.cluster_version.clone()).flatten();
-    // Between two minors a leg to what runs is the rest of a rung.
+    // With mixed minor versions, a leg to a running version finishes a rung and is not a restart.
     let mut runs = decided.and_then(|decided| whole_at(decided.minor(), &survey));
     for (place, to) in legs.iter().enumerate() {
         let mut cluster = Cluster { version: to.clone(), ..input.cluster.clone() };
-        // What only the declared version knows comes with that.
+        // An option that is new in the declared version is not set on earlier legs.
         cluster.settings.retain(|option, _| input.knowledge.has_flag(option, to) || !knows(input, option));
         let next = legs.get(place + 1);
         let next = next.filter(|_| is_given_up && runs.as_ref() == Some(to));
@@ -170,16 +173,17 @@ pub fn plan(input: &Input<'_>, legs: &[Version]) -> Result<Plan, Vec<Refusal>> {
                 None => first = Some(next),
                 Some(plan) => foresee(plan, next),
             },
-            // Whatever else is wrong now: what would be wrong later is told when it is mended.
+            // If the first leg is refused for anything but a missing release, stop. Later legs are checked once that is
+            // fixed.
             Err(why) if place == 0 && why.iter().any(|refusal| !refusal.is(PlanRule::ReleaseAvailable)) => {
                 return Err(why);
             }
             Err(why) => {
-                // What stands in the way of one rung, and would of the next ones as well, is told for the first.
+                // A refusal that applies to several rungs is reported only for the first.
                 let is_new = |new: &Refusal| told.insert((new.rule.clone(), new.member.clone(), new.seen.clone()));
                 let new = why.into_iter().filter(is_new);
                 refusals.extend(new.map(|refusal| on_the_way(refusal, legs, place, input)));
-                // One release too old is told once, not for each member.
+                // A release that is too old is reported once, not for each member.
                 refusals.dedup();
             }
         }
@@ -200,7 +204,8 @@ pub fn plan(input: &Input<'_>, legs: &[Version]) -> Result<Plan, Vec<Refusal>> {
     }
 }
 
-/// Options that the spec declares, and that are gone in the version it declares: said before the first leg, which may know them.
+/// Refuses declared options that the declared version has removed. This runs before the first leg, whose version may
+/// still accept them.
 fn settings_that_end(input: &Input<'_>) -> Vec<Refusal> {
     let version = &input.cluster.version;
     let is_gone = |option: &str| matches!(input.knowledge.flag_state(option, version), FlagState::Absent { .. });
@@ -215,17 +220,18 @@ fn knows(input: &Input<'_>, option: &str) -> bool {
     input.knowledge.has_flag(option, &input.cluster.version)
 }
 
-/// What is said of a later rung names it; where a release on the way cannot be had, so does what can be named in its place.
+/// Adds the affected rung to a refusal of a later leg. If an intermediate release is unavailable, also suggests how to
+/// choose another.
 fn on_the_way(refusal: Refusal, legs: &[Version], place: usize, input: &Input<'_>) -> Refusal {
     if refusal.is(PlanRule::ReleaseAvailable) {
         let Some(between) = legs.get(place).filter(|_| place + 1 < legs.len()) else { return refusal };
         let minor = between.minor();
         let mut running = input.inventory.members.iter().filter_map(|view| view.etcd.known());
         let fix = match running.any(|etcd| etcd.server_version == *between) {
-            true => format!("{}; it has to be {between}, as there are members that run it already", refusal.fix),
+            true => format!("{}; the release must be {between}, because some members already run it", refusal.fix),
             false => {
                 format!(
-                    "{}; or name another release of {minor} for the way: via = {{ \"{minor}\" = \"…\" }}",
+                    "{}; or choose another intermediate {minor} release: via = {{ \"{minor}\" = \"…\" }}",
                     refusal.fix
                 )
             }
@@ -234,16 +240,16 @@ fn on_the_way(refusal: Refusal, legs: &[Version], place: usize, input: &Input<'_
     }
     if refusal.is(PlanRule::ReleaseKnown) && place + 1 < legs.len() {
         let minor = legs[place].minor();
-        let fix = format!("name another release of {minor} in `via`, or none: then the latest good one is taken");
-        return Refusal { seen: format!("on the way: {}", refusal.seen), fix, ..refusal };
+        let fix = format!("set another {minor} release in `via`, or remove the entry to use the latest good one");
+        return Refusal { seen: format!("intermediate version: {}", refusal.seen), fix, ..refusal };
     }
     let Some(before) = place.checked_sub(1).and_then(|before| legs.get(before)) else { return refusal };
     if let Some(at_least) = patch_demanded(&refusal, (before.minor(), &legs[place]), input) {
         let minor = before.minor();
         return Refusal {
-            seen: format!("`via` says {before} for {minor}, on the way to {}", legs[place]),
+            seen: format!("`via` sets {before} for {minor}, on the path to {}", legs[place]),
             fix: format!(
-                "name {at_least} or a newer patch of {minor} in `via`, or none: then the latest good one is taken"
+                "set {at_least} or a newer {minor} patch in `via`, or remove the entry to use the latest good one"
             ),
             member: None,
             host: None,
@@ -251,13 +257,14 @@ fn on_the_way(refusal: Refusal, legs: &[Version], place: usize, input: &Input<'_
         };
     }
     Refusal {
-        seen: format!("on the way from {before} to {}: {}", legs[place], refusal.seen),
-        fix: format!("{}; or declare {before}, to stop before this rung", refusal.fix.trim_end_matches('.')),
+        seen: format!("in the later rung from {before} to {}: {}", legs[place], refusal.seen),
+        fix: format!("{}; or declare {before} to stop before this rung", refusal.fix.trim_end_matches('.')),
         ..refusal
     }
 }
 
-/// The patch that a rung demands of the minor before it, where that is what is refused, and the spec names an older one.
+/// Returns the minimum patch that the rung requires, if `refusal` is about that requirement and `via` sets an older
+/// patch.
 fn patch_demanded(refusal: &Refusal, (from, to): (Minor, &Version), input: &Input<'_>) -> Option<Version> {
     input.cluster.via.get(&from)?;
     let mut demands = input.knowledge.rung(from, to.minor())?.requirements_for(to);
@@ -273,7 +280,7 @@ fn foresee(plan: &mut Plan, next: Plan) {
         let from = summary.from.clone().unwrap_or_else(|| summary.to.clone());
         plan.later.push(Foreseen { from, to: summary.to.clone(), estimate: summary.estimate, rung });
     }
-    // What is the same for all rungs is said once.
+    // A check that is the same for all rungs is listed once.
     for check in next.checks {
         if !plan.checks.contains(&check) {
             plan.checks.push(Check { text: format!("to {}: {}", summary.to, check.text), ..check });
@@ -286,7 +293,7 @@ fn foresee(plan: &mut Plan, next: Plan) {
     }
 }
 
-/// What will be there when all members run the cluster's version and the cluster version has moved.
+/// Predicts the inventory once all members run `cluster.version` and the cluster version has followed.
 fn after(cluster: &Cluster, inventory: &Inventory, input: &Input<'_>) -> Inventory {
     let survey = Survey::of(inventory);
     let answer = survey.serving().next().map(|(_, etcd)| etcd);
@@ -302,7 +309,7 @@ fn after(cluster: &Cluster, inventory: &Inventory, input: &Input<'_>) -> Invento
 fn member_after(cluster: &Cluster, view: &MemberView, answer: Option<&EtcdFacts>, input: &Input<'_>) -> MemberView {
     let mut view = view.clone();
     settings_after(cluster, &mut view, input.knowledge);
-    // Who is down now is brought up before anything else: it will answer as the others do.
+    // A stopped member is started first, so it will respond like the others.
     if let (Seen::Unknown { .. }, Some(answer)) = (&view.etcd, answer) {
         let id = answer.members.iter().find(|member| member.name == view.name.as_str()).map(|member| member.id);
         view.etcd = Seen::Known(EtcdFacts { member_id: id.unwrap_or(answer.member_id), ..answer.clone() });
@@ -312,7 +319,7 @@ fn member_after(cluster: &Cluster, view: &MemberView, answer: Option<&EtcdFacts>
         let minor = cluster.version.minor();
         etcd.cluster_version = Some(Version::new(minor.major(), minor.number(), 0));
         etcd.hash_kv = None;
-        // A downgrade that has led there is ended by etcd itself.
+        // etcd ends a completed downgrade by itself.
         etcd.downgrade_to = None;
     }
     let Seen::Known(host) = &mut view.host else { return view };
@@ -352,7 +359,7 @@ fn member_after(cluster: &Cluster, view: &MemberView, answer: Option<&EtcdFacts>
     view
 }
 
-/// What the version does not accept is rewritten by then, where that is allowed.
+/// Applies the settings rewrite that this leg would perform, if the spec allows it.
 fn settings_after(cluster: &Cluster, view: &mut MemberView, knowledge: &Knowledge) {
     let runs = view.etcd.known().map(|etcd| etcd.server_version.clone());
     if cluster.rollout.settings != SettingsPolicy::Rewrite {
@@ -372,7 +379,7 @@ fn settings_after(cluster: &Cluster, view: &mut MemberView, knowledge: &Knowledg
     }
 }
 
-/// The process of a member that is down now.
+/// Adds the predicted process of a member that is currently down.
 fn runs_after(name: &MemberName, host: &mut HostFacts) {
     let pid = 0;
     if host.member.is_some()

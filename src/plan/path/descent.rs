@@ -1,10 +1,10 @@
-//! Descent: the way one minor down, where knowledge says that etcd has one for a completed cluster. Whether that is the way, from
-//! whatever state an interrupted run left, and what stands against it.
+//! Downgrades a fully upgraded cluster by one minor version, if the knowledge has a method for it. Decides whether the
+//! plan is a downgrade, from any state that an interrupted run left, and checks for anything that blocks it.
 //!
-//! Where etcd has a call for it (`downgrade-api`) the cluster version comes down first, while all members run the newer binary; then
-//! the older binary takes its place on one member after the other. Else the older binary is told by an option to bear the newer
-//! cluster, and the cluster version comes down with the first member that runs it. Either way, in the middle the cluster version is
-//! the declared minor already, and members are above it.
+//! With etcd's downgrade API (`downgrade-api`), the cluster version is lowered first, while all members still run the
+//! newer binary. The older binary is then installed on one member at a time. Without the API, an option makes the older
+//! binary accept the newer cluster, and the cluster version drops when the first member runs it. In both cases, partway
+//! through, the cluster version is already the declared minor version while some members are above it.
 
 use std::collections::BTreeSet;
 
@@ -20,8 +20,8 @@ use crate::plan::survey::{Standing, Survey, Surveyed};
 use crate::spec::model::Cluster;
 use crate::units::{MemberName, Minor, Version};
 
-/// The rung that is gone down, where the way to the declared version is that: the cluster is one minor above it, or at it with
-/// members still, or already, above.
+/// Returns the rung to downgrade, if reaching `to` is a downgrade: the cluster version is one minor version above it,
+/// or equal to it with some members above.
 pub fn rung<'k>(to: Minor, live: Minor, survey: &Survey<'_>, knowledge: &'k Knowledge) -> Option<&'k Rung> {
     if to < live {
         return knowledge.rung_down_from(live).filter(|rung| rung.from == to);
@@ -34,13 +34,13 @@ pub fn rung<'k>(to: Minor, live: Minor, survey: &Survey<'_>, knowledge: &'k Know
     survey.members.iter().any(|member| release_of(member).is_some_and(|runs| runs.minor() == above)).then_some(rung)
 }
 
-/// The release that is left: the newest of those above.
+/// Returns the release that the downgrade starts from: the newest that members have of the higher minor version.
 pub fn leaves(rung: &Rung, survey: &Survey<'_>) -> Version {
     let above = survey.members.iter().filter_map(release_of).filter(|runs| runs.minor() == rung.to);
     above.max().cloned().unwrap_or_else(|| Version::new(rung.to.major(), rung.to.number(), 0))
 }
 
-/// What a member runs, or would be started with.
+/// Returns the version that a member runs, or would start with.
 fn release_of<'a>(member: &Surveyed<'a>) -> Option<&'a Version> {
     match member.standing {
         Standing::Serving { etcd, .. } => Some(&etcd.server_version),
@@ -49,7 +49,7 @@ fn release_of<'a>(member: &Surveyed<'a>) -> Option<&'a Version> {
     }
 }
 
-/// The way down this rung. `None`: refused.
+/// Returns the downgrade along `rung`, or `None` if it is refused.
 pub fn way(to: &Version, live: Minor, rung: &Rung, survey: &Survey<'_>, findings: &mut Findings) -> Option<Way> {
     let before = findings.refusals.len();
     let told = survey.downgrade_to();
@@ -76,24 +76,27 @@ pub fn way(to: &Version, live: Minor, rung: &Rung, survey: &Survey<'_>, findings
     })
 }
 
-/// Told to go down to another minor. One that all members have arrived at is over: it is ended on the way.
+/// Refuses if a downgrade to another minor version is enabled. One that all members have completed does not count,
+/// because the run ends it.
 fn told_elsewhere(to: &Version, live: Minor, told: Option<Minor>, findings: &mut Findings) {
     let Some(told) = told.filter(|told| *told != to.minor() && *told != live) else { return };
     findings.refuse(
         PlanRule::DowngradeUnderWay,
         None,
         Words {
-            seen: format!("etcd was told to go down to {told}; the cluster is at {live}, {to} is declared"),
-            must: "one downgrade is finished, or cancelled, before another begins".to_owned(),
-            fix: format!("declare a {told} release, to finish it; or a {live} release and apply, which cancels it"),
+            seen: format!(
+                "a downgrade to {told} is enabled in etcd; the cluster version is {live}, and the spec declares {to}"
+            ),
+            must: "a downgrade must be finished or canceled before another starts".to_owned(),
+            fix: format!("to finish it, declare a {told} release; to cancel it, declare a {live} release; then apply"),
         },
         None,
     );
 }
 
-/// Whether all members have the newer minor, and nobody keeps the cluster version from following them: it may move at any
-/// moment, and an older binary that is put in place meanwhile would not come up. Then the way up is finished first
-/// ([`crate::plan::path::climb`]), and gone down again from there.
+/// Returns whether all members have the newer minor version and nothing holds the cluster version back. It may then
+/// advance at any moment, and an older binary installed in the meantime would not start. So the upgrade is finished
+/// first ([`crate::plan::path::climb`]), and the downgrade follows.
 pub fn about_to_move(live: Minor, rung: &Rung, survey: &Survey<'_>) -> bool {
     let is_above = |member: &Surveyed<'_>| release_of(member).is_some_and(|runs| runs.minor() == rung.to);
     live == rung.from && survey.downgrade_to() != Some(live) && survey.members.iter().all(is_above)
@@ -104,19 +107,23 @@ fn refuse_about_to_move(to: &Version, live: Minor, rung: &Rung, survey: &Survey<
         PlanRule::ClusterVersionAboutToMove,
         None,
         Words {
-            seen: format!("{to} is declared; the cluster version is {live} still ({})", who_runs_what(survey)),
+            seen: format!(
+                "the spec declares {to}, and the cluster version is still {live} ({})",
+                who_runs_what(survey)
+            ),
             must: format!(
-                "the cluster version moves to {} within seconds once all members run it, and an older binary that is put \
-                 in place meanwhile would not come up",
+                "the cluster version advances to {} within seconds of all members running it, and an older binary \
+                 installed in the meantime would not start",
                 rung.to
             ),
-            fix: format!("declare a {} release and apply, to finish that; then go down", rung.to),
+            fix: format!("declare a {} release and apply to finish the upgrade, then downgrade", rung.to),
         },
         None,
     );
 }
 
-/// A member runs a release of one of the two minors, and one that is down can be started on what it has.
+/// Checks that a member runs one of the rung's two minor versions, and that a stopped member can start on its installed
+/// binary.
 fn stays_between(member: &Surveyed<'_>, live: Minor, rung: &Rung, findings: &mut Findings) {
     let Some(release) = release_of(member) else { return };
     let is_down = matches!(member.standing, Standing::Stopped { .. });
@@ -127,14 +134,15 @@ fn stays_between(member: &Surveyed<'_>, live: Minor, rung: &Rung, findings: &mut
             PlanRule::MembersNearClusterVersion,
             Some(member.view),
             Words {
-                seen: format!("{name} runs {release}; the cluster goes from {} to {}", rung.to, rung.from),
-                must: format!("every member runs a release of {} or of {}", rung.to, rung.from),
-                fix: format!("bring {name} to the release that the others run, then plan again"),
+                seen: format!("{name} runs {release}, but the downgrade is from {} to {}", rung.to, rung.from),
+                must: format!("every member must run a {} or {} release", rung.to, rung.from),
+                fix: format!("move {name} to the release that the others run, then plan again"),
             },
             None,
         );
     }
-    // Before the cluster version has come down the older binary ends at its start, and a member that is down keeps it up.
+    // The older binary exits at startup until the cluster version is lowered, and a stopped member prevents it from
+    // being lowered.
     let too_early = release.minor() == rung.from && live != rung.from && rung.borne_by().is_none();
     if is_down && (!is_between || too_early) {
         let path = member.facts().map_or("its binary", |facts| facts.binary.path.as_str());
@@ -143,25 +151,25 @@ fn stays_between(member: &Surveyed<'_>, live: Minor, rung: &Rung, findings: &mut
             PlanRule::BinaryOnDisk,
             Some(member.view),
             Words {
-                seen: format!("{name} is down, and the file {path} is {release}; the cluster is at {live}"),
+                seen: format!("{name} is down, and {path} is {release}, but the cluster version is {live}"),
                 must: match too_early {
                     true => format!(
-                        "no {} binary is started before the cluster version is {}: it would end at once, and while a \
-                         member is down the cluster version does not move",
+                        "a {} binary must not start before the cluster version is {}: it would exit at once, and the \
+                         cluster version cannot change while a member is down",
                         rung.from, rung.from
                     ),
                     false => {
-                        format!("a member that is down is started on a release of {} or of {}", rung.to, rung.from)
+                        format!("a stopped member must start on a {} or {} release", rung.to, rung.from)
                     }
                 },
-                fix: format!("put the {wanted} binary that it ran back at that path, then plan again"),
+                fix: format!("restore the {wanted} binary that it ran at that path, then plan again"),
             },
             None,
         );
     }
 }
 
-/// Within its minor no member is taken to an older patch.
+/// Refuses to move a member to an older patch of the same minor version.
 fn not_newer(to: &Version, survey: &Survey<'_>, findings: &mut Findings) {
     let newer: Vec<_> = survey
         .serving()
@@ -173,21 +181,21 @@ fn not_newer(to: &Version, survey: &Survey<'_>, findings: &mut Findings) {
         PlanRule::NoStepDown,
         if let [(view, _)] = newer.as_slice() { Some(*view) } else { None },
         Words {
-            seen: format!("{} at {newest} already; {to} is declared", whom(&names, "is", "are")),
-            must: "within a minor no member is taken to an older release than it runs".to_owned(),
-            fix: format!("declare {newest} or a newer patch; else {}", no_way_down::other_ways(to)),
+            seen: format!("{} already at {newest}, but the spec declares {to}", whom(&names, "is", "are")),
+            must: "a member must not move to an older patch of the same minor version".to_owned(),
+            fix: format!("declare {newest} or a newer patch; otherwise {}", no_way_down::other_ways(to)),
         },
         None,
     );
 }
 
-/// The name of what is known of etcd's call that takes a cluster down to this minor.
+/// Returns the name of the fact that describes etcd's downgrade API for a downgrade to `to`.
 pub fn fact_of_way_down(knowledge: &Knowledge, to: Minor) -> String {
     let rung = knowledge.next_minor(to).and_then(|above| knowledge.rung_down_from(above));
     rung.and_then(Rung::downgrade_api).map(|downgrade| downgrade.fact.name.clone()).unwrap_or_default()
 }
 
-/// What the way down demands by `modules/etcd`, held against what was seen.
+/// Checks the observed cluster against the downgrade's requirements in `modules/etcd`.
 pub fn check(
     rung: &Rung,
     way: &Way,
@@ -197,18 +205,18 @@ pub fn check(
 ) {
     let Some(downgrade) = &rung.downgrade else { return };
     let how = match rung.borne_by() {
-        Some(option) => format!("members of {} that are started with {option} join a {} cluster", rung.from, rung.to),
-        None => format!("etcd itself takes a {} cluster down to {}", rung.to, rung.from),
+        Some(option) => format!("{} members started with {option} can join a {} cluster", rung.from, rung.to),
+        None => format!("etcd supports downgrading a {} cluster to {}", rung.to, rung.from),
     };
-    findings.pass(PlanRule::WayDownKnown, format!("{how}; nothing is lost"));
+    findings.pass(PlanRule::WayDownKnown, format!("{how}; no data is lost"));
     if let Some(least) = downgrade.old_at_least.as_ref().filter(|least| way.to < **least) {
         findings.refuse(
             &downgrade.fact,
             None,
             Words {
-                seen: format!("{} is declared", way.to),
-                must: format!("{least} is the oldest release that can be gone down to. {}", downgrade.fact.what),
-                fix: format!("declare {least} or a newer patch of it; else {}", no_way_down::other_ways(&way.to)),
+                seen: format!("the spec declares {}", way.to),
+                must: format!("the target of this downgrade must be {least} or newer. {}", downgrade.fact.what),
+                fix: format!("declare {least} or a newer patch; otherwise {}", no_way_down::other_ways(&way.to)),
             },
             downgrade.fact.sources.first().map(ToString::to_string).as_deref(),
         );
@@ -220,7 +228,8 @@ pub fn check(
     }
 }
 
-/// The option is one that the newer version does not know: it comes and goes with the binary, so that quorate has to set it.
+/// Checks that every member will have the option that lets the older binary join. The newer version does not recognize
+/// it, so quorate has to set it together with the binary.
 fn will_bear(
     way: &Way,
     survey: &Survey<'_>,
@@ -233,7 +242,8 @@ fn will_bear(
         way.left.contains(&member.view.name)
             && after.is_some_and(|facts| facts.option(option).is_none_or(|set| set.value == "false"))
     };
-    // Who cannot be helped by a word in the spec, and why; all others at once.
+    // A member whose settings cannot be rewritten gets its own refusal. The others share one, because a spec change
+    // fixes them all.
     let mut by_word = Vec::new();
     let mut refuse = |member: Option<&MemberView>, names: &[MemberName], fix: String| {
         findings.refuse(
@@ -242,7 +252,8 @@ fn will_bear(
             Words {
                 seen: format!("{} the option {option}", whom(names, "lacks", "lack")),
                 must: format!(
-                    "{} ends at its start where the cluster was at {}, unless it has this option, which {} does not know",
+                    "{} exits at startup in a cluster that was at {} unless it has this option, which {} does not \
+                     recognize",
                     way.to,
                     way.live_minor(),
                     way.from
@@ -259,14 +270,15 @@ fn will_bear(
             Some(unfit) => refuse(
                 Some(member.view),
                 std::slice::from_ref(name),
-                format!("have {name} started by a unit or a config file that quorate can change: here {}", unfit.why),
+                format!("start {name} from a unit or config file that quorate can edit; currently {}", unfit.why),
             ),
             None => by_word.push(name.clone()),
         }
     }
     if !by_word.is_empty() {
         let fix = format!(
-            "say settings = \"rewrite\" in the `rollout` block: quorate then sets {option}, together with the {} binary",
+            "set settings = \"rewrite\" in the `rollout` block to have quorate set {option} when it installs the {} \
+             binary",
             way.to
         );
         refuse(None, &by_word, fix);

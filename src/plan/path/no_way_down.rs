@@ -1,4 +1,4 @@
-//! No way down: what is said where a version below the live one is declared, and etcd has no way that leads there.
+//! The refusal for a declared version that is below the live one and that etcd cannot downgrade to.
 
 use crate::knowledge::Knowledge;
 use crate::plan::checks::findings::{Findings, Words};
@@ -8,38 +8,39 @@ use crate::plan::survey::Survey;
 use crate::spec::model::Cluster;
 use crate::units::{Minor, Version};
 
-/// Refuses the step, and names every way that is left.
+/// Refuses the downgrade and lists the remaining options.
 pub fn refuse(cluster: &Cluster, live: Minor, (survey, knowledge): (&Survey<'_>, &Knowledge), findings: &mut Findings) {
     let to = &cluster.version;
     let lowest = knowledge.lowest_by_downgrade(live);
     let by_itself = match lowest {
-        Some(lowest) => format!("etcd takes a {live} cluster down to {lowest} by itself, and no further"),
-        None => format!("etcd does not take a {live} cluster down by itself"),
+        Some(lowest) => format!("etcd can downgrade a {live} cluster only as far as {lowest}"),
+        None => format!("etcd cannot downgrade a {live} cluster"),
     };
     let declare = match lowest {
-        Some(lowest) => format!("declare a release of {lowest}, to go down that far, or one of {live}"),
+        Some(lowest) => format!("declare a {lowest} release to downgrade that far, or a {live} release"),
         None => format!("declare a {live} release"),
     };
-    // What the rung that would have to be gone down says of the way back.
+    // Cite the rollback source of the rung that would have to be reversed.
     let rung = knowledge.rungs().iter().find(|rung| rung.from == to.minor());
     let source = rung.and_then(|rung| rung.rollback.fact.sources.first());
     findings.refuse(
         PlanRule::NoStepDown,
         None,
         Words {
-            seen: format!("{to} is declared; the cluster is at {live} ({})", who_runs_what(survey)),
-            must: format!("{by_itself}; an older binary would refuse to start, or start and be wrong"),
-            fix: format!("{declare}; else {}", other_ways(to)),
+            seen: format!("the spec declares {to}, but the cluster version is {live} ({})", who_runs_what(survey)),
+            must: format!("{by_itself}; an older binary would refuse to start, or start and misbehave"),
+            fix: format!("{declare}; otherwise {}", other_ways(to)),
         },
         source.map(ToString::to_string).as_deref(),
     );
 }
 
-/// What is left where etcd has no way down to a version: by which commands, and what it costs.
+/// Describes the commands that can return to `to` without a downgrade, and their cost.
 pub fn other_ways(to: &Version) -> String {
     format!(
-        "`quorate rollback -to {to}` says which ways back are left, and `quorate restore BACKUP` puts back what was backed up on {}: \
-         all members stop for that, and every write since is lost (`quorate backup list` shows what there is)",
+        "run `quorate rollback -to {to}` to see which rollbacks are still possible, or `quorate restore BACKUP` to \
+         restore a backup taken on {}. That stops all members and loses all later writes (`quorate backup list` \
+         lists the backups)",
         to.minor()
     )
 }

@@ -1,4 +1,4 @@
-//! Releases: which ones a plan needs, and what is said where one cannot be had.
+//! Determines which releases a plan needs, and refuses if one is unavailable.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,13 +15,12 @@ use crate::plan::survey::{Survey, Surveyed};
 use crate::spec::model::{Cluster, ReleaseSource, Verify};
 use crate::units::Version;
 
-/// The declared release, for the architecture of each host that was seen.
+/// Returns the declared release for the architecture of each observed host.
 pub fn declared_releases(cluster: &Cluster, inventory: &Inventory) -> BTreeSet<(Version, String)> {
     for_each_host(inventory, std::slice::from_ref(&cluster.version))
 }
 
-/// Which releases a plan will need, by version and architecture, those on the way included: what has to be fetched before
-/// planning.
+/// Returns the releases to fetch before planning, by version and architecture, including intermediate versions.
 pub fn wanted_releases(cluster: &Cluster, inventory: &Inventory, knowledge: &Knowledge) -> BTreeSet<(Version, String)> {
     let mut versions = climb::legs(cluster, inventory, knowledge);
     versions.extend(climb::tools_on_the_way_down(cluster, inventory, knowledge));
@@ -35,7 +34,7 @@ fn for_each_host(inventory: &Inventory, versions: &[Version]) -> BTreeSet<(Versi
     hosts.flat_map(|host| versions.iter().map(|version| (version.clone(), host.arch.clone()))).collect()
 }
 
-/// The target's release for every architecture among the hosts.
+/// Returns the target release for each architecture among the hosts.
 pub fn pins<'a>(input: &Input<'a>, survey: &Survey<'_>, findings: &mut Findings) -> BTreeMap<String, &'a ReleasePin> {
     let mut found = BTreeMap::new();
     let architectures: BTreeSet<&str> =
@@ -54,7 +53,10 @@ pub fn pins<'a>(input: &Input<'a>, survey: &Survey<'_>, findings: &mut Findings)
                 None,
                 Words {
                     seen: why_missing(input, &input.cluster.version, arch),
-                    must: format!("etcd {} for linux-{arch} can be had from a declared source", input.cluster.version),
+                    must: format!(
+                        "etcd {} for linux-{arch} must be available from a declared source",
+                        input.cluster.version
+                    ),
                     fix: where_to_put_it(input).to_owned(),
                 },
                 None,
@@ -66,27 +68,28 @@ pub fn pins<'a>(input: &Input<'a>, survey: &Survey<'_>, findings: &mut Findings)
 
 pub(in crate::plan) fn where_to_put_it(input: &Input<'_>) -> &'static str {
     if input.cluster.releases.iter().all(ReleaseSource::is_upstream) {
-        "give this machine a way to upstream's releases; or say where else they are, by a `release` block in the cluster: \
-         release { url = \"file:///srv/etcd/etcd-v${version}-${os}-${arch}.tar.gz\" }"
+        "give this machine access to the upstream releases, or set another source with a `release` block in the \
+         cluster: release { url = \"file:///srv/etcd/etcd-v${version}-${os}-${arch}.tar.gz\" }"
     } else {
-        "check the `release` blocks, or put the release where one of them points"
+        "check the `release` blocks, or put the release at one of their locations"
     }
 }
 
-/// What was seen of one release where it was looked for. Others have a refusal of their own.
+/// Returns the errors from fetching one release. Other missing releases get their own refusals.
 pub(in crate::plan) fn why_missing(input: &Input<'_>, version: &Version, arch: &str) -> String {
     let number = version.to_string();
     let is_number = |word: &str| word.trim_matches(|c: char| c.is_ascii_punctuation()) == number;
     let names_it = |why: &&String| why.split_whitespace().any(is_number);
     let own: Vec<&str> = input.missing_releases.iter().filter(names_it).map(String::as_str).collect();
     match (own.as_slice(), input.missing_releases) {
-        ([], []) => format!("etcd {version} for linux-{arch} is not at hand"),
+        ([], []) => format!("etcd {version} for linux-{arch} is not available"),
         ([], all) => all.join("; "),
         (own, _) => own.join("; "),
     }
 }
 
-/// On the way down the backup is restored on trial by the newer release: the older one does not read what that wrote.
+/// Checks that the running release is available for a downgrade's test restore, because the older release cannot read
+/// its backup.
 pub fn tools_at_hand(input: &Input<'_>, survey: &Survey<'_>, way: &Way, findings: &mut Findings) {
     let tools = backup::tools(input.cluster, way);
     if *tools == way.to {
@@ -104,18 +107,19 @@ pub fn tools_at_hand(input: &Input<'_>, survey: &Survey<'_>, way: &Way, findings
         Words {
             seen: why_missing(input, tools, arch),
             must: format!(
-                "etcd {tools} for linux-{arch}, which runs now, can be had from a declared source: it restores the \
-                 backup on trial, for {} cannot read what it wrote",
+                "the running release, etcd {tools} for linux-{arch}, must be available from a declared source: the \
+                 test restore needs it, because {} cannot read its backup",
                 way.to
             ),
-            fix: "check the `release` blocks; or verify = \"hash\" in the `backup` block: no trial restore then"
+            fix: "check the `release` blocks, or set verify = \"hash\" in the `backup` block to skip the test restore"
                 .to_owned(),
         },
         None,
     );
 }
 
-/// The releases that the test restores of a plan run on a controller of architecture `arch`, and that it has not pinned.
+/// Returns the releases that the plan's test restores need on a controller of architecture `arch`, and that it has not
+/// pinned yet.
 pub(crate) fn test_restore_releases(plan: &Plan, arch: &str) -> BTreeSet<(Version, String)> {
     let steps = plan.steps().chain(plan.later.iter().flat_map(|later| &later.rung.steps));
     let tools = steps.filter_map(|step| match &step.action {
@@ -126,7 +130,7 @@ pub(crate) fn test_restore_releases(plan: &Plan, arch: &str) -> BTreeSet<(Versio
     tools.filter(|version| !is_pinned(version)).map(|version| (version.clone(), arch.to_owned())).collect()
 }
 
-/// Pins those releases in the plan, from the ones in `input`.
+/// Pins the releases for the test restores in the plan, taking them from `input`.
 pub(crate) fn pin_test_restore_releases(input: &Input<'_>, plan: &mut Plan, arch: &str) -> Result<(), Vec<Refusal>> {
     let mut findings = Findings::default();
     for (version, _) in test_restore_releases(plan, arch) {
@@ -134,7 +138,8 @@ pub(crate) fn pin_test_restore_releases(input: &Input<'_>, plan: &mut Plan, arch
             let words = Words {
                 seen: why_missing(input, &version, arch),
                 must: format!(
-                    "etcd {version} for linux-{arch} is available: the test restore runs on this machine, which is {arch}"
+                    "etcd {version} for linux-{arch} must be available, because the test restore runs on this \
+                     machine, which is {arch}"
                 ),
                 fix: format!(
                     "{}; or set verify = \"hash\" in the `backup` block to skip the test restore",
@@ -159,7 +164,7 @@ fn warn_first_use(pin: &ReleasePin, findings: &mut Findings) {
         PlanRule::ReleaseChecksum,
         None,
         format!(
-            "nothing vouches for the checksum of {} ({}): it is trusted as first seen, and pinned in this plan. Pin it in \
+            "the checksum of {} ({}) is unverified, so it is trusted on first use and pinned in this plan. Pin it in \
              the spec: sha256 = {{ \"{}-{}\" = \"{digest}\" }}",
             pin.version, pin.source, pin.version, pin.arch
         ),

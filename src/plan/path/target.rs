@@ -1,4 +1,4 @@
-//! Target: which way leads from the versions that are there to the declared one?
+//! Determines the transition from the live versions to the declared one.
 
 use std::collections::BTreeSet;
 
@@ -11,32 +11,33 @@ use crate::plan::survey::{Standing, Survey, Surveyed};
 use crate::spec::model::{Cluster, PreReleases, SettingsPolicy};
 use crate::units::{MemberName, Minor, Version};
 
-/// The way from here to the declared version.
+/// The transition from the cluster's current state to the declared version.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Way {
-    /// What members run that are not done yet; where they differ, the lowest, or on the way down the highest.
+    /// The version of the members that still have to change. If they differ, the lowest, or the highest in a downgrade.
     pub from: Version,
     pub to: Version,
-    /// Members that do not run the target yet; within a minor, also those that run with other options than the spec declares.
+    /// The members that do not run the target yet. Within one minor version, also those whose options differ from the
+    /// spec.
     pub left: BTreeSet<MemberName>,
-    /// Whether the cluster version still has to move.
+    /// Whether the cluster version still has to change.
     pub cluster_version_behind: bool,
     pub direction: Direction,
-    /// Where etcd was told to go down (`downgrade enable`), to this minor.
+    /// The target minor version of the downgrade that is enabled in etcd (`downgrade enable`), if any.
     pub told_down_to: Option<Minor>,
 }
 
 /// Whether members get a newer release or an older one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Direction {
-    /// To a newer one, or another patch.
+    /// To a newer minor version, or another patch.
     Up,
-    /// One minor down, where etcd has a way for a completed cluster.
+    /// To the previous minor version, if etcd supports that downgrade.
     Down,
 }
 
 impl Way {
-    /// Nothing is left to do.
+    /// Returns whether nothing is left to do.
     pub fn is_done(&self) -> bool {
         self.left.is_empty() && !self.cluster_version_behind && !self.cancels()
     }
@@ -45,12 +46,12 @@ impl Way {
         self.direction == Direction::Down
     }
 
-    /// Whether etcd was told to go down further than to where the way leads: that keeps the cluster version there.
+    /// Returns whether the run must cancel an enabled downgrade, which would hold the cluster version below the target.
     pub fn cancels(&self) -> bool {
         !self.goes_down() && self.told_down_to.is_some_and(|minor| minor < self.to.minor())
     }
 
-    /// What is known of the rung that the way goes up, or down again.
+    /// Returns the knowledge about the rung that is upgraded or downgraded.
     pub fn rung<'k>(&self, knowledge: &'k Knowledge) -> Option<&'k Rung> {
         match self.direction {
             Direction::Up => knowledge.rung(self.live_minor(), self.to.minor()),
@@ -62,13 +63,13 @@ impl Way {
         self.live_minor() != self.to.minor()
     }
 
-    /// The minor that the cluster is at, as a whole; on the way down, the one that it leaves.
+    /// Returns the minor version of the cluster as a whole. In a downgrade, this is the one that it is leaving.
     pub fn live_minor(&self) -> Minor {
         self.from.minor()
     }
 }
 
-/// Checks the declared version and finds the way. `None`: refused.
+/// Checks the declared version and returns the transition to it, or `None` if it is refused.
 pub fn find(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge, findings: &mut Findings) -> Option<Way> {
     let to = &cluster.version;
     let before = findings.refusals.len();
@@ -77,9 +78,9 @@ pub fn find(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge, findi
         return None;
     }
     let Some(cluster_version) = survey.agreed(|etcd| etcd.cluster_version.clone()) else {
-        // Of two clusters a refusal tells already.
+        // Members of different clusters already have a refusal.
         if survey.cluster_id().is_some() {
-            refuse_cluster_version(survey, "members answer different cluster versions".to_owned(), findings);
+            refuse_cluster_version(survey, "members report different cluster versions".to_owned(), findings);
         }
         return None;
     };
@@ -107,20 +108,20 @@ pub fn find(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge, findi
     }
     not_newer(survey, to, live, findings);
     let from = survey.serving().map(|(_, etcd)| &etcd.server_version).min().cloned().unwrap_or_else(|| to.clone());
-    // All may run the new binary while the cluster version has not moved yet: the rung is still the one from `live`.
-    // What is down may be what has not moved it.
+    // All members may run the new binary before the cluster version has advanced, so the rung still starts from `live`.
+    // A stopped member may be what holds it back.
     let down = survey.members.iter().filter_map(|member| match member.standing {
         Standing::Stopped { facts } => facts.binary.version.clone().filter(|version| version.minor() == live),
         _ => None,
     });
-    // Else the copies of their data say what they ran before.
+    // Otherwise the rollback points record which version the members ran before.
     let before = || {
         let points =
             survey.members.iter().filter_map(Surveyed::facts).flat_map(|facts| &facts.data_dir.rollback_points);
         points.map(|point| &point.version).filter(|version| version.minor() == live).max().cloned()
     };
     let from = if from.minor() > live { down.min().or_else(before).unwrap_or(cluster_version.clone()) } else { from };
-    // With the first member of a way down that serves, the cluster version comes down: the way up is a rung then.
+    // The cluster version drops as soon as the first downgraded member serves, so upgrading again is a full rung.
     let from = below(survey, live, knowledge).filter(|below| **below < from).cloned().unwrap_or(from);
     let cluster_version_behind = to.minor() != cluster_version.minor() || to.minor() != from.minor();
     let mut left = left;
@@ -137,7 +138,7 @@ pub fn find(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge, findi
     })
 }
 
-/// Members that run the declared version, and not with the options that the spec declares: where it lets quorate change them.
+/// Returns the members whose options differ from the spec, if the spec allows quorate to rewrite them.
 fn to_restart(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge) -> BTreeSet<MemberName> {
     let may = cluster.rollout.settings == SettingsPolicy::Rewrite;
     let differs =
@@ -145,8 +146,8 @@ fn to_restart(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge) -> 
     survey.members.iter().filter(differs).map(|member| member.view.name.clone()).collect()
 }
 
-/// A member that was made and has never served keeps the version of a new cluster at the lowest that etcd knows: nothing is
-/// between two minors then, and the cluster is at what its members run.
+/// Returns the members' minor version if one of them was created but has never served. Such a member holds a new
+/// cluster's version at etcd's minimum, although no upgrade is in progress.
 pub fn minor_of_new_cluster(survey: &Survey<'_>) -> Option<Minor> {
     let never_served = |member: &Surveyed<'_>| match member.standing {
         Standing::Stopped { facts } | Standing::NeverStarted { facts } => !facts.data_dir.has_member,
@@ -161,19 +162,19 @@ pub fn runs(member: &Surveyed<'_>, to: &Version) -> bool {
         && !member.runs_something_else_than_its_file()
 }
 
-/// The declared version is one that may be installed.
+/// Checks that the declared version may be installed.
 pub fn known_release(cluster: &Cluster, knowledge: &Knowledge, findings: &mut Findings) {
     let version = &cluster.version;
     let mut refuse = |seen: String, fix: String, source: Option<String>| {
-        let must = "the declared version is a release that is known to be good".to_owned();
+        let must = "the declared version must be a known good release".to_owned();
         findings.refuse(PlanRule::ReleaseKnown, None, Words { seen, must, fix }, source.as_deref());
     };
     match knowledge.standing(version) {
         ReleaseStanding::Latest => {
-            findings.pass(PlanRule::ReleaseKnown, format!("{version} is the latest known patch of its minor"))
+            findings.pass(PlanRule::ReleaseKnown, format!("{version} is the latest known patch of its minor version"))
         }
         ReleaseStanding::Older { latest, mentions } => {
-            let mut text = format!("{version} is not the latest patch of its minor: {latest} is");
+            let mut text = format!("{version} is not the latest patch of its minor version; {latest} is");
             for defect in mentions {
                 text.push_str(&format!(". {}", defect.fact.what.trim_end_matches('.')));
             }
@@ -182,40 +183,43 @@ pub fn known_release(cluster: &Cluster, knowledge: &Knowledge, findings: &mut Fi
         ReleaseStanding::NewerPatch { latest } => findings.warn(
             PlanRule::ReleaseKnown,
             None,
-            format!("{version} is newer than {latest}, the latest patch that this quorate knows of"),
+            format!("{version} is newer than {latest}, the latest patch known to this version of quorate"),
             None,
         ),
         ReleaseStanding::KnownBad { defects } => {
             let why: Vec<_> = defects.iter().map(|defect| defect.fact.what.as_str()).collect();
             let instead = defects.iter().map(|defect| &defect.use_instead).max();
             refuse(
-                format!("{version} is declared, and {}", why.join("; ")),
+                format!("the spec declares {version}, which has known defects: {}", why.join("; ")),
                 instead.map_or_else(String::new, |instead| format!("declare {instead} instead")),
                 defects.first().and_then(|defect| defect.fact.sources.first()).map(ToString::to_string),
             );
         }
         ReleaseStanding::UnknownMinor { newest } => refuse(
-            format!("{version} is declared; nothing is known of {}", version.minor()),
+            format!("the spec declares {version}, but quorate has no knowledge of {}", version.minor()),
             format!(
-                "declare a version up to {newest}, or use a quorate (or a knowledge folder) that knows {}",
+                "declare {newest} or older, or use a quorate version or knowledge directory that supports {}",
                 version.minor()
             ),
             None,
         ),
         ReleaseStanding::PreRelease { latest } => {
             let seen = match version.pre_release() {
-                Some(_) => format!("{version} is declared, which is a pre-release"),
-                None => format!("{version} is declared; of {} only pre-releases are known ({latest})", version.minor()),
+                Some(_) => format!("the spec declares {version}, which is a pre-release"),
+                None => format!(
+                    "the spec declares {version}, but only pre-releases of {} are known ({latest})",
+                    version.minor()
+                ),
             };
             match cluster.rollout.pre_releases {
                 PreReleases::Allow => {
-                    let text = format!("{seen}: what it writes may not be readable by the release");
+                    let text = format!("{seen}; the final release may not be able to read its data");
                     findings.warn(PlanRule::ReleaseKnown, None, text, None);
                 }
                 PreReleases::Refuse => refuse(
                     seen,
-                    "declare a release; where the cluster may be lost, pre_releases = \"allow\" in the rollout block \
-                     takes pre-releases as well"
+                    "declare a final release. For a disposable cluster, set pre_releases = \"allow\" in the rollout \
+                     block to accept pre-releases"
                         .to_owned(),
                     None,
                 ),
@@ -237,9 +241,9 @@ fn refuse_cluster_version(survey: &Survey<'_>, seen: String, findings: &mut Find
         None,
         Words {
             seen: format!("{seen} ({})", answers.join(", ")),
-            must: "the cluster version is decided and the same on all members before anything is planned from it"
-                .to_owned(),
-            fix: "wait a few seconds and plan again; if it stays so, a member's peer URL does not answer /version"
+            must: "the cluster version must be decided and the same on all members before planning".to_owned(),
+            fix: "wait a few seconds and plan again; if the problem persists, find the member whose peer URL does not \
+                 respond to /version"
                 .to_owned(),
         },
         None,
@@ -253,30 +257,30 @@ pub fn who_runs_what(survey: &Survey<'_>) -> String {
 
 fn refuse_many_rungs(to: &Version, live: Minor, next: Option<Minor>, survey: &Survey<'_>, findings: &mut Findings) {
     let fix = match next {
-        Some(next) => format!("declare a {next} release first, apply, then go on from there"),
-        None => format!("use a knowledge folder that has the rungs from {live} on"),
+        Some(next) => format!("declare a {next} release and apply it first, then continue from there"),
+        None => format!("use a knowledge directory that has the rungs from {live} onward"),
     };
     findings.refuse(
         PlanRule::OneMinorAtATime,
         None,
         Words {
-            seen: format!("{to} is declared; the cluster is at {live} ({})", who_runs_what(survey)),
-            must: "an upgrade goes one minor at a time: etcd does not support to step over one, and its servers do \
-                   not stop anybody who tries"
+            seen: format!("the spec declares {to}, but the cluster version is {live} ({})", who_runs_what(survey)),
+            must: "a cluster must be upgraded one minor version at a time; etcd does not support skipping one, but \
+                 does not prevent it either"
                 .to_owned(),
-            fix: format!("{fix} (of a minor in between no release is known to this knowledge folder)"),
+            fix: format!("{fix} (this knowledge directory has no release for one of the intermediate minor versions)"),
         },
         Some("https://etcd.io/docs/latest/upgrades/upgrading-etcd/"),
     );
 }
 
-/// The oldest release of members that bear the cluster as it is, below its minor.
+/// Returns the oldest release among the members that are below the cluster version and configured to accept it.
 pub fn below<'a>(survey: &Survey<'a>, live: Minor, knowledge: &Knowledge) -> Option<&'a Version> {
     survey.members.iter().filter_map(|member| bears(member, live, knowledge)).min()
 }
 
-/// What a member runs, or would be started with, where that is below the cluster's minor and it was told to bear that: on a way down
-/// that was cut off.
+/// Returns the member's running or installed version, if it is below the cluster version and the member has the option
+/// to accept that. An interrupted downgrade leaves this state.
 fn bears<'a>(member: &Surveyed<'a>, live: Minor, knowledge: &Knowledge) -> Option<&'a Version> {
     let (facts, version) = match member.standing {
         Standing::Serving { etcd, .. } => (member.facts()?, &etcd.server_version),
@@ -287,7 +291,7 @@ fn bears<'a>(member: &Surveyed<'a>, live: Minor, knowledge: &Knowledge) -> Optio
     facts.option(option).is_some_and(|set| set.value != "false").then_some(version)
 }
 
-/// A member may run a release of the live minor or of the target's; one that is down would be started on what its file is.
+/// Checks that a member runs the live or the target minor version. For a stopped member, checks the binary on disk.
 fn stays_on_the_way(member: &Surveyed<'_>, to: &Version, live: Minor, knowledge: &Knowledge, findings: &mut Findings) {
     if bears(member, live, knowledge).is_some() {
         return;
@@ -302,14 +306,14 @@ fn stays_on_the_way(member: &Surveyed<'_>, to: &Version, live: Minor, knowledge:
             Some(member.view),
             Words {
                 seen: format!(
-                    "{} is down, and the file {} is {version}; the cluster is at {live}",
+                    "{} is down, and {} is {version}, but the cluster version is {live}",
                     member.view.name, facts.binary.path
                 ),
                 must: match to.minor() {
-                    next if next == live => format!("a member that is down is started on a {live} release"),
-                    next => format!("a member that is down is started on a {live} release, or on one of {next}"),
+                    next if next == live => format!("a stopped member must start on a {live} release"),
+                    next => format!("a stopped member must start on a {live} or {next} release"),
                 },
-                fix: format!("put the {live} binary that it ran back at that path, then plan again"),
+                fix: format!("restore the {live} binary that it ran at that path, then plan again"),
             },
             None,
         );
@@ -323,20 +327,25 @@ fn stays_on_the_way(member: &Surveyed<'_>, to: &Version, live: Minor, knowledge:
             PlanRule::MembersNearClusterVersion,
             Some(member.view),
             Words {
-                seen: format!("{} runs {runs}; the cluster is at {live}, {to} is declared", member.view.name),
+                seen: format!(
+                    "{} runs {runs}, but the cluster version is {live} and the spec declares {to}",
+                    member.view.name
+                ),
                 must: match to.minor() == live {
-                    true => format!("every member runs a {live} release, where one is declared"),
-                    false => format!("every member runs a {live} release, or one of {} that is declared", to.minor()),
+                    true => format!("every member must run a {live} release, because the spec declares one"),
+                    false => {
+                        format!("every member must run a {live} release or a release of the declared {}", to.minor())
+                    }
                 },
                 fix: if runs.minor() > live && knowledge.next_minor(live) != Some(runs.minor()) {
                     format!(
-                        "{} was taken over a minor that its cluster has not been at: put a {live} binary back where it is started \
-                         from, restart it, then plan again",
+                        "{} has skipped a minor version: restore a {live} binary at the path that it starts from, \
+                         restart it, then plan again",
                         member.view.name
                     )
                 } else {
                     format!(
-                        "declare a version of {}, to finish what was begun; or `quorate rollback`, to go back to {live}",
+                        "declare a {} release to finish the upgrade, or run `quorate rollback` to return to {live}",
                         runs.minor()
                     )
                 },
@@ -346,7 +355,8 @@ fn stays_on_the_way(member: &Surveyed<'_>, to: &Version, live: Minor, knowledge:
     }
 }
 
-/// Members that run a newer patch than the declared one are told together: one change of the spec mends all.
+/// Refuses members that run a newer patch than the declared one. They share one refusal, because one spec change fixes
+/// them all.
 fn not_newer(survey: &Survey<'_>, to: &Version, live: Minor, findings: &mut Findings) {
     let astray = |runs: &Version| runs.minor() != live && runs.minor() != to.minor();
     let newer: Vec<_> =
@@ -359,9 +369,9 @@ fn not_newer(survey: &Survey<'_>, to: &Version, live: Minor, findings: &mut Find
         PlanRule::NoStepDown,
         if let [(view, _)] = newer.as_slice() { Some(*view) } else { None },
         Words {
-            seen: format!("{} already; {to} is declared", each.join(", ")),
-            must: "no member is taken to an older release than it runs".to_owned(),
-            fix: format!("declare {newest} or a newer patch; else {}", no_way_down::other_ways(to)),
+            seen: format!("{} already, but the spec declares {to}", each.join(", ")),
+            must: "a member must not move to an older release than it runs".to_owned(),
+            fix: format!("declare {newest} or a newer patch; otherwise {}", no_way_down::other_ways(to)),
         },
         None,
     );

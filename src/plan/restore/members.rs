@@ -1,4 +1,4 @@
-//! Members of a restore: where each one's data goes, who it will be, what it will run; and those that have to be made.
+//! Determines each restored member's data location, identity and binary, and which members have to be created.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use crate::plan::{Input, create, layout};
 use crate::spec::model::Cluster;
 use crate::units::{MemberName, is_below};
 
-/// Members that are not there at all, as a creation would make them.
+/// Returns the actions that create the absent members.
 pub(super) fn to_make(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Findings) -> Vec<CreateAction> {
     let mut absent = Vec::new();
     for member in &survey.members {
@@ -22,8 +22,8 @@ pub(super) fn to_make(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Fin
                 Some(member.view),
                 Words {
                     seen: why.to_owned(),
-                    must: "every host is reached: all members are restored, or none".to_owned(),
-                    fix: "bring the host back, or declare the member at another address".to_owned(),
+                    must: "every host must be reachable, because either all members are restored or none".to_owned(),
+                    fix: "bring the host back online, or declare the member at another address".to_owned(),
                 }
                 .with_hints(&member.view.failure.hints),
                 None,
@@ -31,18 +31,20 @@ pub(super) fn to_make(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Fin
             Standing::Absent { host } => {
                 let left = create::leftovers(input.cluster, host);
                 if !input.cluster.runtime.is_managed() || !left.is_empty() {
-                    let seen =
-                        if left.is_empty() { "nothing of this member is there".to_owned() } else { left.join(", ") };
+                    let seen = if left.is_empty() {
+                        "the member was not found on its host".to_owned()
+                    } else {
+                        left.join(", ")
+                    };
                     findings.refuse(
                         PlanRule::MemberFound,
                         Some(member.view),
                         Words {
                             seen,
-                            must:
-                                "a member that is restored is there (`adopt = true`: quorate makes none), or its host \
-                                   is empty and quorate makes it (`adopt = false`)"
-                                    .to_owned(),
-                            fix: "install etcd there as on the other hosts, or clear what is left of it".to_owned(),
+                            must: "a restored member must already exist (`adopt = true`), or have an empty host on \
+                                 which quorate can create it (`adopt = false`)"
+                                .to_owned(),
+                            fix: "install etcd as on the other hosts, or remove its remains from the host".to_owned(),
                         },
                         None,
                     );
@@ -60,7 +62,7 @@ pub(super) fn to_make(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Fin
     actions.into_iter().filter(|action| absent.contains(&&action.member)).collect()
 }
 
-/// Where each member's data goes, and who it will be.
+/// Returns each member's data location and identity.
 pub(super) fn members(
     from: &RestoreInput<'_>,
     survey: &Survey<'_>,
@@ -76,15 +78,15 @@ pub(super) fn members(
                 PlanRule::MemberName,
                 Some(member.view),
                 Words {
-                    seen: format!("it is started with the name {}", own.value),
-                    must: "a restored member bears the name that it is declared with".to_owned(),
+                    seen: format!("the member is configured with the name {}", own.value),
+                    must: "a restored member must have its declared name".to_owned(),
                     fix: format!("declare it as member \"{}\"", own.value),
                 },
                 None,
             );
         }
         if let Standing::HostUnknown { .. } = member.standing {
-            // Where its data is cannot be told: nothing is held against that.
+            // The data location is unknown, so there is nothing to check.
             continue;
         }
         let seen = facts.map(|facts| (facts.data_dir.path.clone(), facts.data_dir.wal_dir.clone()));
@@ -106,7 +108,7 @@ pub(super) fn members(
     members
 }
 
-/// As the cluster has them; of one that is down, as it is started; of one that is not there, as it will be.
+/// Returns the member's peer URLs from the member list, otherwise from its configuration, otherwise from the spec.
 fn peer_urls(cluster: &Cluster, survey: &Survey<'_>, member: &Surveyed<'_>) -> Vec<String> {
     let name = member.view.name.as_str();
     let listed = survey.serving_together().flat_map(|(_, etcd)| &etcd.members).find(|listed| listed.name == name);
@@ -125,7 +127,7 @@ fn peer_urls(cluster: &Cluster, survey: &Survey<'_>, member: &Surveyed<'_>) -> V
     }
 }
 
-/// Members whose file is of another version than the declared one.
+/// Returns the binary changes for members whose installed version is not the declared one.
 pub(super) fn binaries(
     input: &Input<'_>,
     survey: &Survey<'_>,
@@ -145,9 +147,9 @@ pub(super) fn binaries(
                 PlanRule::BinaryOnDisk,
                 Some(member.view),
                 Words {
-                    seen: format!("{} is no etcd that runs there", facts.binary.path),
-                    must: format!("the file that the member is started from is known before {to} takes its place"),
-                    fix: format!("put an etcd of {to} there"),
+                    seen: format!("{} is not an etcd binary that runs on this host", facts.binary.path),
+                    must: format!("quorate must be able to identify the member's binary before replacing it with {to}"),
+                    fix: format!("install etcd {to} at that path"),
                 },
                 None,
             );
@@ -168,29 +170,30 @@ pub(super) fn binaries(
     changes
 }
 
-/// Restored data has its WAL where etcd has it by itself, or it is laid beside a WAL directory elsewhere.
+/// Refuses a custom WAL directory inside the data directory. A restored WAL goes to etcd's default location, or is
+/// staged next to an external WAL directory.
 fn wal_in_an_odd_place(member: &Surveyed<'_>, (data, wal): (&str, &str), findings: &mut Findings) {
     let usual = format!("{}/member/wal", data.trim_end_matches('/'));
     if wal == usual {
         return;
     }
     let fix = match member.facts() {
-        Some(_) => "stop the member, move its WAL, set wal-dir, start it; then restore",
-        None => "declare another wal-dir in `settings`, or none",
+        Some(_) => "stop the member, move its WAL, set wal-dir, and start it; then restore",
+        None => "declare a different wal-dir in `settings`, or remove it",
     };
     findings.refuse(
         PlanRule::WalDir,
         Some(member.view),
         Words {
-            seen: format!("its WAL is in {wal}, within its data directory {data}"),
-            must: format!("the WAL of a member that is restored is in {usual}, or outside of the data directory"),
+            seen: format!("its WAL is in {wal}, inside its data directory {data}"),
+            must: format!("a restored member's WAL must be in {usual} or outside the data directory"),
             fix: fix.to_owned(),
         },
         None,
     );
 }
 
-/// Nothing stops members that the spec does not declare: with a quorum of their own they would go on serving beside the
+/// Refuses if the undeclared members have a quorum. They are not stopped, so they would keep serving next to the
 /// restored cluster.
 pub(super) fn one_cluster_stays(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Findings) {
     let voting: Vec<&str> =
@@ -208,8 +211,9 @@ pub(super) fn one_cluster_stays(input: &Input<'_>, survey: &Survey<'_>, findings
                 survey.voters(),
                 voting.join(", ")
             ),
-            must: "they have no quorum by themselves: else the old cluster serves on beside the restored one"
-                .to_owned(),
+            must:
+                "undeclared members must not have a quorum, or the old cluster keeps serving next to the restored one"
+                    .to_owned(),
             fix: "declare them, or remove them from the cluster first (`etcdctl member remove`)".to_owned(),
         },
         None,
@@ -222,8 +226,8 @@ pub(super) fn say_who_stays(input: &Input<'_>, survey: &Survey<'_>, findings: &m
             PlanRule::MemberNotDeclared,
             None,
             format!(
-                "{} ({}) is a member of the cluster that is there, and is not declared: it is neither stopped nor restored. \
-                 See that it does not run",
+                "{} ({}) is a member of the existing cluster but is not declared, so it is neither stopped nor \
+                 restored. Make sure that it is not running",
                 stranger.name,
                 stranger.peer_urls.join(", ")
             ),
@@ -232,7 +236,7 @@ pub(super) fn say_who_stays(input: &Input<'_>, survey: &Survey<'_>, findings: &m
     }
 }
 
-/// Members that the cluster lists and the spec does not.
+/// Returns the members that the cluster lists but the spec does not declare.
 fn not_declared<'a>(input: &'a Input<'_>, survey: &'a Survey<'_>) -> impl Iterator<Item = &'a ListedMember> {
     let listed = survey.serving_together().next().into_iter().flat_map(|(_, etcd)| etcd.members.iter());
     let declared = |name: &str| input.cluster.members.iter().any(|member| member.name.as_str() == name);

@@ -1,8 +1,8 @@
-//! Restore: a whole cluster from a backup, at a person's wish. What may be restored to what is knowledge; what is there
-//! now is moved aside, and what an earlier try left is finished.
+//! Plans the restore of a whole cluster from a backup, at the user's request. The knowledge decides which backups can
+//! be restored into which versions. Existing data is moved aside, and an interrupted attempt is finished.
 //!
-//! `members` says where each one's data goes and what it will run; `under_way` what an earlier try left, and what the note
-//! will say; `revisions` decides about a revision bump; `steps` makes the steps of all that.
+//! The submodules decide each member's data location and binary, read what an earlier attempt left and build the marker
+//! file, decide on a revision bump, and turn all of that into steps.
 
 mod members;
 mod revisions;
@@ -30,40 +30,40 @@ use crate::plan::{Input, basis, replacing};
 use crate::runtime::room_for_restore;
 use crate::units::{Bytes, Version};
 
-/// What a restore is planned from, beside what every plan is.
+/// The inputs of a restore plan, in addition to those of every plan.
 #[derive(Clone, Copy)]
 pub struct RestoreInput<'a> {
     pub input: Input<'a>,
     pub backup: &'a RestoreSource,
     pub begin: Begin,
-    /// Data directories of that run lie packed on the controller: it made a cluster out of a v2 backup.
+    /// Returns whether the controller has the packed data directories that the given run assembled from a v2 backup.
     pub packed: &'a dyn Fn(&str) -> bool,
 }
 
-/// What becomes of a restore, or a rollback, that an earlier run began.
+/// What to do with a restore or rollback that an earlier run started.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Begin {
-    /// It is finished.
+    /// Finish it.
     GoOn,
-    /// It is begun again with this backup.
+    /// Start over with this backup.
     Anew,
 }
 
-/// Makes the plan, or says every reason why there is none.
+/// Returns the restore plan, or every reason to refuse.
 pub fn plan(from: &RestoreInput<'_>) -> Result<Plan, Vec<Refusal>> {
     let input = &from.input;
     let survey = Survey::of(input.inventory);
     let mut findings = Findings::default();
     let noted = under_way::find(from, &mut findings);
-    // A resumed restore keeps the bump that it began with.
+    // A resumed restore keeps the bump that it started with.
     let bump_revision = noted.as_ref().map_or(from.backup.bump_revision, |note| note.bump_revision);
     let backup = &RestoreSource { bump_revision, ..from.backup.clone() };
     let from = &RestoreInput { backup, ..*from };
     revisions::check_bump(from, &mut findings);
     let phase_told = noted.as_ref().map(|note| note.phase);
     let under_way = noted.map(|note| under_way::as_it_is(note, &survey, &mut findings));
-    // While one is under way some may serve their new data and some their old. Else a stranger's data is not moved aside: the
-    // spec may have the address of another cluster.
+    // During a replacement, some members may serve their new data and others their old. Otherwise, never move aside the
+    // data of another cluster's member, because the spec may have a wrong address.
     if replacing::notes(input.inventory) == Notes::None {
         health::one_cluster(&survey, &mut findings);
     }
@@ -114,12 +114,13 @@ pub fn plan(from: &RestoreInput<'_>) -> Result<Plan, Vec<Refusal>> {
     Ok(assemble(from, &survey, findings, steps, &pins))
 }
 
-/// Units, certificates, the next start: whatever would keep a member from coming back is found before one is stopped.
+/// Checks units, certificates and pending configuration, to find anything that would keep a member from restarting
+/// before any is stopped.
 fn hosts_ready(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Findings) {
     if survey.members.iter().all(|member| member.facts().is_none()) {
         return;
     }
-    // Of members that are down, what they are started on is judged with the change of it.
+    // The binaries of stopped members are checked when their replacement is planned.
     let up = survey.members.iter().filter(|member| !matches!(member.standing, Standing::Stopped { .. }));
     let to = &input.cluster.version;
     let left = up.map(|member| member.view.name.clone()).collect();
@@ -134,18 +135,19 @@ fn hosts_ready(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Findings) 
     hosts::check(input.cluster, survey, &way, input.knowledge, findings);
 }
 
-/// With v2 keys in it, one way makes both: the database of the v3 part goes along.
+/// Returns the key space that selects the restore rule. A v2 restore covers both, because it includes the v3 database.
 fn saves(with_v2_keys: bool) -> KeySpace {
     if with_v2_keys { KeySpace::V2 } else { KeySpace::V3 }
 }
 
-/// A backup that was taken of the one version, with or without v2 keys, is known to be restored to the other.
+/// Returns whether a backup, with or without v2 keys, is known to be restorable from the version that took it into
+/// `to`.
 #[must_use]
 pub fn is_known(knowledge: &Knowledge, of: &Version, with_v2_keys: bool, to: &Version) -> bool {
     knowledge.restore_rule(saves(with_v2_keys), of, to).is_some()
 }
 
-/// By which means the backup gets to the declared version.
+/// Returns the method that restores the backup into the declared version.
 fn means(from: &RestoreInput<'_>, findings: &mut Findings) -> Option<RestoreMeans> {
     let (knowledge, backup, to) = (from.input.knowledge, from.backup, &from.input.cluster.version);
     let saves = saves(backup.v2.is_some());
@@ -160,11 +162,15 @@ fn means(from: &RestoreInput<'_>, findings: &mut Findings) -> Option<RestoreMean
         PlanRule::RestoreKnown,
         None,
         Words {
-            seen: format!("{to} is declared; the backup {} holds {what} of {}", backup.id, backup.written_by()),
-            must: "a backup is only restored to a version that is known to take it".to_owned(),
+            seen: format!(
+                "the spec declares {to}, but the backup {} has {what} from {}",
+                backup.id,
+                backup.written_by()
+            ),
+            must: "the declared version must be known to support restoring this backup".to_owned(),
             fix: match into.as_slice() {
-                [] => format!("restore it by hand: no way is known for {what} of {}", backup.version.minor()),
-                into => format!("declare a version of {}", into.join(", ")),
+                [] => format!("restore it by hand; quorate knows no method for {what} from {}", backup.version.minor()),
+                into => format!("declare a version in {}", into.join(", ")),
             },
         },
         ways.first().and_then(|rule| rule.fact.sources.first()).map(ToString::to_string).as_deref(),
@@ -177,7 +183,7 @@ fn say_what_is_lost(from: &RestoreInput<'_>, survey: &Survey<'_>, resumed: bool,
     let is_foreign = backup.cluster != from.input.cluster.name;
     let now = survey.serving().filter_map(|(_, etcd)| etcd.revision).max();
     let behind = match (now, &backup.v3) {
-        (Some(now), Some(v3)) if now > v3.revision => format!(": {} revisions", now.0 - v3.revision.0),
+        (Some(now), Some(v3)) if now > v3.revision => format!(" ({} revisions)", now.0 - v3.revision.0),
         _ => String::new(),
     };
     let is_something_there = survey.members.iter().any(|member| match member.standing {
@@ -185,14 +191,16 @@ fn say_what_is_lost(from: &RestoreInput<'_>, survey: &Survey<'_>, resumed: bool,
         Standing::Absent { host } => host.data_without_member.as_ref().is_some_and(|data| data.has_member),
         _ => member.facts().is_some_and(|facts| facts.data_dir.has_member),
     });
-    // Revisions of two clusters have nothing to do with each other.
+    // Revisions of different clusters are not comparable.
     let lost = match is_foreign && is_something_there {
-        true => format!("all that is there now is replaced by what cluster {} held", backup.cluster),
+        true => format!("all current data is replaced by the data of cluster {}", backup.cluster),
         false if backup.snapshot_file.is_some() && is_something_there => {
-            "all current data is replaced by the snapshot. Check that it is of this cluster: the file does not record that".to_owned()
+            "all current data is replaced by the snapshot. Check that it is from this cluster, because the file does \
+             not record that"
+                .to_owned()
         }
         false => {
-            format!("everything that was written since {} is not in the restored cluster{behind}", backup.taken_at)
+            format!("the restored cluster will not contain any write made since {}{behind}", backup.taken_at)
         }
     };
     findings.warn(PlanRule::RestoreLosesWrites, None, lost, None);
@@ -202,14 +210,14 @@ fn say_what_is_lost(from: &RestoreInput<'_>, survey: &Survey<'_>, resumed: bool,
         findings.warn(
             PlanRule::V2KeysNotInBackup,
             None,
-            format!("the cluster holds {v2_keys} keys of the v2 API; the backup holds none"),
+            format!("the cluster has {v2_keys} v2 keys, but the backup has none"),
             None,
         );
     }
     for alarm in backup.v3.iter().flat_map(|v3| &v3.alarms) {
         let text = format!(
-            "the backup holds the alarm {alarm}: the restored cluster takes no writes until its cause is mended and \
-             `etcdctl alarm disarm` was said"
+            "the backup contains a {alarm} alarm, so the restored cluster rejects writes until you fix the cause and \
+             run `etcdctl alarm disarm`"
         );
         findings.warn(PlanRule::BackupHoldsAlarm, None, text, None);
     }
@@ -217,15 +225,15 @@ fn say_what_is_lost(from: &RestoreInput<'_>, survey: &Survey<'_>, resumed: bool,
         findings.warn(
             PlanRule::BackupOfAnotherCluster,
             None,
-            format!("the backup is of cluster {}", backup.cluster),
+            format!("the backup was taken from cluster {}", backup.cluster),
             None,
         );
     }
     let other = survey.cluster_id().zip(backup.cluster_id).filter(|(live, of_backup)| live != of_backup && !is_foreign);
     if let Some((live, of_backup)) = other {
         let text = format!(
-            "the backup is of a cluster {of_backup}, and this is {live}: it is from before a restore, or of another cluster of the \
-             same name"
+            "the backup has cluster ID {of_backup}, but this cluster has {live}: it predates a restore, or is from \
+             another cluster with the same name"
         );
         findings.warn(PlanRule::BackupOfAnotherCluster, None, text, None);
     }
@@ -233,13 +241,13 @@ fn say_what_is_lost(from: &RestoreInput<'_>, survey: &Survey<'_>, resumed: bool,
         findings.warn(
             PlanRule::BackupNotTried,
             None,
-            "verify = \"hash\": the backup was not restored on trial before this plan was made",
+            "the spec sets verify = \"hash\", so the backup was not verified by a test restore",
             None,
         );
     }
 }
 
-/// What runs there, or was to be started.
+/// Returns the newest running version, or the newest installed version if no member is serving.
 pub fn version_there(survey: &Survey<'_>) -> Option<Version> {
     let running = survey.serving().map(|(_, etcd)| etcd.server_version.clone()).max();
     running.or_else(|| survey.members.iter().filter_map(|member| member.facts()?.binary.version.clone()).max())
@@ -285,15 +293,15 @@ fn assemble(
             steps,
             no_return: None,
             clients: vec![
-                "not served from the step that stops all members until they are started: some seconds, more for a large \
-                 database"
+                "the cluster is unavailable from when all members are stopped until they are started: a few seconds, \
+                 or longer for a large database"
                     .to_owned(),
-                "connections break, watches and leases of before are gone, and clients connect anew".to_owned(),
+                "connections are dropped, existing watches and leases are lost, and clients must reconnect".to_owned(),
             ],
             advisories: Vec::new(),
         }],
         given: Vec::new(),
-untold: Vec::new(),
+        untold: Vec::new(),
         spec_dir: None,
         later: Vec::new(),
         checks,

@@ -1,4 +1,4 @@
-//! What a restore does to revisions: whether they can be bumped, and what watchers see if they are not.
+//! Decides whether a restore can bump the revision, and warns about the effect on watchers if it does not.
 
 use crate::knowledge::{Feature, Knowledge};
 use crate::plan::checks::findings::{Findings, Words};
@@ -22,11 +22,11 @@ pub(super) fn check_bump(from: &RestoreInput<'_>, findings: &mut Findings) {
     findings.refuse(PlanRule::BumpRevisionSupported, None, Words { seen, must, fix }, None);
 }
 
-/// Why this backup cannot be restored to `to` with a bump, and what would allow it.
+/// Returns why this backup cannot be restored into `to` with a bump, and a hint.
 fn bump_obstacle(backup: &RestoreSource, knowledge: &Knowledge, to: &Version) -> Option<(String, String)> {
     if backup.v3.is_none() {
         return Some((
-            format!("the backup {} holds only v2 keys, which have no revision", backup.id),
+            format!("the backup {} has only v2 keys, which have no revision", backup.id),
             "choose a backup of v3 keys".to_owned(),
         ));
     }
@@ -36,14 +36,14 @@ fn bump_obstacle(backup: &RestoreSource, knowledge: &Knowledge, to: &Version) ->
     }
     backup.v2.is_some().then(|| {
         (
-            format!("the backup {} holds v2 keys, and such a backup is not restored by `snapshot restore`", backup.id),
+            format!("the backup {} has v2 keys, so it is not restored with `snapshot restore`", backup.id),
             format!("restore only the v3 keys by passing {}", backup.path.join("snapshot.db").display()),
         )
     })
 }
 
-/// Warns if revisions will go back. `live` is the cluster's revision now. The bump of a resumed restore is settled, so no
-/// other is recommended for it.
+/// Warns if the revision will decrease. `live` is the cluster's current revision. The bump of a resumed restore cannot
+/// change, so no other is recommended for it.
 pub(super) fn warn(from: &RestoreInput<'_>, live: Option<Revision>, resumed: bool, findings: &mut Findings) {
     let (backup, to) = (from.backup, &from.input.cluster.version);
     let Some(v3) = &backup.v3 else { return };
@@ -57,19 +57,21 @@ pub(super) fn warn(from: &RestoreInput<'_>, live: Option<Revision>, resumed: boo
              -bump-revision={recommended}"
         ),
         (None, None) if !resumed && v3.kubernetes => format!(
-            "the keys look like Kubernetes', whose controllers keep stale caches when revisions go back. Recommended: \
-             restore with -bump-revision={recommended}"
+            "this looks like Kubernetes data, and its controllers keep stale caches when the revision decreases. \
+             Recommended: restore with -bump-revision={recommended}"
         ),
         (None, None) if !resumed => format!(
-            "watchers see revisions go back: restart clients that cache keys, or restore with -bump-revision={recommended}"
+            "watchers will see the revision decrease: restart clients that cache keys, or restore with \
+             -bump-revision={recommended}"
         ),
         (None, obstacle) if v3.kubernetes => format!(
-            "the keys look like Kubernetes', whose controllers keep stale caches when revisions go back: restart the API \
-             servers, controllers and kubelets after the restore{}",
+            "this looks like Kubernetes data, and its controllers keep stale caches when the revision decreases: \
+             restart the API servers, controllers and kubelets after the restore{}",
             obstacle.map(|(why, _)| format!(" ({why})")).unwrap_or_default()
         ),
         (None, _) => {
-            "clients connect anew, and watchers see revisions go back; restart watchers that keep caches".to_owned()
+            "clients will reconnect and watchers will see the revision decrease, so restart watchers that keep caches"
+                .to_owned()
         }
     };
     findings.warn(PlanRule::RevisionsGoBack, None, text, None);

@@ -1,5 +1,5 @@
-//! The steps of a restore: everything that takes time while the members still run; then all stop, each one's data is
-//! replaced by renames, all start, and what they hold is compared with the backup.
+//! The steps of a restore. All slow work is done while the members are still running. Then all members stop, their data
+//! is replaced by renames, they start, and their data is compared with the backup.
 
 use std::collections::BTreeMap;
 
@@ -16,15 +16,15 @@ use crate::plan::survey::Survey;
 use crate::plan::{Input, create};
 use crate::units::{MemberName, Sha256, Span, Version};
 
-/// What the steps are made of, all decided.
+/// The decisions that the steps are built from.
 pub struct Ingredients<'a> {
     pub input: &'a Input<'a>,
     pub survey: &'a Survey<'a>,
     pub backup: &'a RestoreSource,
     pub means: RestoreMeans,
-    /// The hosts do not know yet how far it is.
+    /// The marker files on the hosts do not record the current phase yet.
     pub tells_phase: bool,
-    /// Of the run whose restore is finished.
+    /// The ID of the run whose restore is being finished.
     pub id: Option<String>,
     pub members: BTreeMap<MemberName, RestoreMember>,
     pub binaries: BTreeMap<MemberName, BinaryChange>,
@@ -33,7 +33,7 @@ pub struct Ingredients<'a> {
     pub pins: &'a BTreeMap<String, &'a ReleasePin>,
 }
 
-/// All of them, numbered.
+/// Returns all steps, numbered.
 pub fn steps(from: &Ingredients<'_>) -> Vec<Step> {
     let mut steps = Vec::new();
     if under_way::replaces(&from.replacement) {
@@ -53,7 +53,7 @@ fn step(action: Action, why: &str, undo: Undo, estimate: Span) -> Step {
     Step { id: StepId(0), action, why: why.to_owned(), before: Vec::new(), after: Vec::new(), undo, estimate }
 }
 
-/// Nothing here is noticed by a client.
+/// Adds the preparation steps, which do not affect clients.
 fn make_ready(from: &Ingredients<'_>, steps: &mut Vec<Step>) {
     let cluster = from.input.cluster;
     let size = from.pins.values().map(|pin| crate::plan::steps::upgrade::release_size(pin)).max().unwrap_or_default();
@@ -62,7 +62,7 @@ fn make_ready(from: &Ingredients<'_>, steps: &mut Vec<Step>) {
         let folder = cluster.runtime.store();
         steps.push(step(
             Action::Stage { version: cluster.version.clone(), members: names(from), folder, programs },
-            "what the next steps need of the release that is restored to is on all hosts, checked",
+            "the programs that later steps need are staged and verified on all hosts",
             Undo::NothingToUndo,
             estimate::transfer(size),
         ));
@@ -71,7 +71,7 @@ fn make_ready(from: &Ingredients<'_>, steps: &mut Vec<Step>) {
     for create in &from.to_make {
         steps.push(step(
             Action::CreateMember(Box::new(create.clone())),
-            "nothing is there yet: the member is made, and not started before it has its data",
+            "the member does not exist yet, so it is created, and started only once it has its data",
             Undo::RemoveCreated,
             Span::from_secs(1),
         ));
@@ -80,23 +80,23 @@ fn make_ready(from: &Ingredients<'_>, steps: &mut Vec<Step>) {
     if !changed.is_empty() {
         steps.push(step(
             Action::Preflight { version: cluster.version.clone(), members: changed.clone() },
-            "an option that this version does not know would keep the member from starting",
+            "an option that this version does not recognize would keep the member from starting",
             Undo::NothingToUndo,
             Span::from_secs(1),
         ));
         steps.push(step(
             Action::Prepare { members: changed },
-            "the binary that runs now is kept, and the change of it is one rename",
+            "the current binary is kept, and the swap becomes a single rename",
             Undo::NothingToUndo,
             estimate::read(size),
         ));
     }
     let why = match from.means {
         RestoreMeans::ForceNewCluster => {
-            "a whole cluster is made of the backup on this machine, and compared with it key by key; each member's data is \
-             then sent to its host, all while the members still run"
+            "a whole cluster is built from the backup on this machine and compared with it key by key, and each \
+             member's data is then sent to its host, all while the members are still running"
         }
-        _ => "every member is restored from the same file, with a new cluster id, while the members still run",
+        _ => "every member is restored from the same file, with a new cluster ID, while the members are still running",
     };
     steps.push(step(
         Action::LayRestored(Box::new(RestoreAction {
@@ -112,7 +112,8 @@ fn make_ready(from: &Ingredients<'_>, steps: &mut Vec<Step>) {
     ));
 }
 
-/// What is used on the hosts: the tool that restores, a binary that takes the place of another, all for a new member.
+/// Returns the programs needed on the hosts: the restore tool, `etcd` if a binary is replaced, or all programs for a
+/// new member.
 fn programs(from: &Ingredients<'_>) -> Vec<String> {
     if !from.to_make.is_empty() {
         return create::programs(from.input.releases);
@@ -139,20 +140,20 @@ fn stop_and_replace(from: &Ingredients<'_>, steps: &mut Vec<Step>) {
     if !there.is_empty() {
         steps.push(step(
             Action::StopAll { members: there, timeout: rollout.stop_timeout },
-            "no member with the old data may serve beside members with the restored one",
+            "no member may serve the old data while others serve the restored data",
             Undo::StopAgain,
             Span::from_secs(1),
         ));
     }
     steps.push(step(
         Action::MarkReplacement(Box::new(from.replacement.clone())),
-        "whoever looks from here on sees what is under way, and that only it may go on",
+        "the marker files show later runs that a restore is in progress, and block other operations",
         Undo::MoveBack,
         Span::from_secs(1),
     ));
     for (name, replacement) in &from.replacement.members {
         let replacement = crate::plan::model::MemberReplacement {
-            // Where the binary is in place already, nothing is left to change.
+            // There is no binary change if the right binary is already installed.
             binary: from.binaries.get(name).cloned(),
             ..replacement.clone()
         };
@@ -164,7 +165,7 @@ fn stop_and_replace(from: &Ingredients<'_>, steps: &mut Vec<Step>) {
                 to: from.replacement.to.clone(),
                 replacement,
             })),
-            "what was there is moved aside and stays; the restored data takes its place, by renames",
+            "the existing data is moved aside and kept, and the restored data is renamed into place",
             Undo::MoveBack,
             Span::from_secs(1),
         ));
@@ -178,7 +179,7 @@ fn tell_all_have_it(from: &Ingredients<'_>) -> Step {
             phase: ReplacementPhase::Starting,
             ..from.replacement.clone()
         })),
-        "all have their restored data: no member is started before",
+        "records that all members have their restored data, before any is started",
         Undo::MoveBack,
         Span::from_secs(1),
     )
@@ -196,7 +197,7 @@ fn start_and_prove(from: &Ingredients<'_>, steps: &mut Vec<Step>) {
     let (within, all) = (rollout.ready_timeout, names(from));
     let mut start = step(
         Action::StartTogether { members: all.clone() },
-        "they hold the same, and need each other to serve",
+        "the members have identical data and need each other for quorum",
         Undo::StopAgain,
         estimate::START,
     );
@@ -214,7 +215,7 @@ fn start_and_prove(from: &Ingredients<'_>, steps: &mut Vec<Step>) {
         let fact = descent::fact_of_way_down(from.input.knowledge, to);
         steps.push(step(
             Action::CancelDowngrade(DowngradeOrder { to, fact, within: rollout.version_timeout }),
-            "etcd was being taken down when the backup was taken, and remembers it: the cluster version would stay there",
+            "the backup records a downgrade in progress, which would hold the cluster version back",
             Undo::NothingToUndo,
             estimate::SHORT,
         ));
@@ -222,7 +223,7 @@ fn start_and_prove(from: &Ingredients<'_>, steps: &mut Vec<Step>) {
     let (version, minor) = (from.replacement.to.clone(), from.replacement.to.minor());
     let mut finish = step(
         Action::Finish { version, minor },
-        "the cluster version is decided, on every member",
+        "every member must report the cluster version",
         Undo::NothingToUndo,
         estimate::VERSION_MOVES,
     );
@@ -230,24 +231,24 @@ fn start_and_prove(from: &Ingredients<'_>, steps: &mut Vec<Step>) {
     steps.push(finish);
     steps.push(step(
         Action::CompareRestored { backup: Box::new(from.backup.clone()) },
-        "each member holds what the backup holds, no more and no less",
+        "each member's data must match the backup exactly",
         Undo::NothingToUndo,
         estimate::read(from.backup.size()),
     ));
     steps.push(step(
         Action::EndReplacement { gives_up: None, members: from.replacement.members.clone() },
-        "the restore is complete: other commands may go on",
+        "the restore is complete, so other commands are allowed again",
         Undo::NothingToUndo,
         Span::from_secs(1),
     ));
 }
 
-/// A backup of a full cluster holds its alarm. Without a trial restore nobody knows.
+/// Returns whether the backup may contain a NOSPACE alarm. Without a test restore that is unknown.
 fn may_be_full(backup: &RestoreSource) -> bool {
     backup.v3.as_ref().is_some_and(|v3| v3.alarms.contains(Alarm::NO_SPACE) || backup.proof == Proof::Manifest)
 }
 
-/// What the member will run: what is put there, or what is there already.
+/// Returns the digest of the binary that the member will run: the new one, or the one already installed.
 fn binary_of(from: &Ingredients<'_>, name: &MemberName) -> Option<Sha256> {
     if let Some(change) = from.binaries.get(name) {
         return Some(change.new_sha256);

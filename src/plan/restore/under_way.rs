@@ -1,4 +1,4 @@
-//! Under way: what an earlier run of a restore left on the hosts, as their notes say it; and what the note will say.
+//! Reads an interrupted restore from the marker files on the hosts, and builds the marker for a new one.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,7 +16,7 @@ use crate::plan::steps::settings;
 use crate::plan::survey::Survey;
 use crate::units::{MemberName, shell_word};
 
-/// The restore that is to be finished, if one is.
+/// Returns the interrupted restore to finish, if any.
 pub(super) fn find(from: &RestoreInput<'_>, findings: &mut Findings) -> Option<Replacement> {
     if from.begin == Begin::Anew {
         return None;
@@ -41,15 +41,16 @@ pub(super) fn find(from: &RestoreInput<'_>, findings: &mut Findings) -> Option<R
         None,
         Words {
             seen: format!(
-                "{} of {} to {} is under way, begun by run {}",
+                "{} of {} to {} is in progress, started by run {}",
                 noun(&note),
                 note.source,
                 note.to,
                 note.id.as_deref().unwrap_or("?")
             ),
-            must: format!("what was begun is finished before a restore of {} to {to}", from.backup.id),
+            must: format!("it must be finished before {} can be restored to {to}", from.backup.id),
             fix: format!(
-                "finish it (`{}`, with version = \"{}\" declared), or give it up: `quorate restore {} {}` moves aside whatever is there",
+                "finish it (`{}`, with version = \"{}\" in the spec), or abandon it with `quorate restore {} {}`, \
+                 which moves any existing data aside",
                 note.command(),
                 note.to,
                 start_over_options(from.backup.bump_revision),
@@ -61,7 +62,7 @@ pub(super) fn find(from: &RestoreInput<'_>, findings: &mut Findings) -> Option<R
     None
 }
 
-/// Some members may already hold data with the bump that the restore began with.
+/// Refuses a different bump, because some members may already have data with the original one.
 fn refuse_other_bump(note: &Replacement, asked: u64, findings: &mut Findings) {
     let begun = match note.bump_revision {
         Some(bump) => format!("with -bump-revision={bump}"),
@@ -72,15 +73,15 @@ fn refuse_other_bump(note: &Replacement, asked: u64, findings: &mut Findings) {
         PlanRule::ReplacementUnderWay,
         None,
         Words {
-            seen: format!("the interrupted restore of {} began {begun}", note.source),
-            must: "all members are restored to the same revision".to_owned(),
+            seen: format!("the interrupted restore of {} was started {begun}", note.source),
+            must: "all members must be restored to the same revision".to_owned(),
             fix: format!("finish it with `{command}`, or start over with `{command} -anew -bump-revision={asked}`"),
         },
         None,
     );
 }
 
-/// How a command names the backup. A snapshot file has no id until a run has recorded it.
+/// Returns the command-line argument for the backup. A snapshot file has no ID until a run has recorded it.
 fn argument(backup: &RestoreSource) -> String {
     match backup.snapshot_file {
         Some(_) => shell_word(&backup.path.display().to_string()),
@@ -88,14 +89,14 @@ fn argument(backup: &RestoreSource) -> String {
     }
 }
 
-/// `-anew`, and the bump that starting over should keep.
+/// Returns `-anew`, with the bump that starting over should keep.
 fn start_over_options(bump: Option<u64>) -> String {
     bump.map_or_else(|| "-anew".to_owned(), |bump| format!("-anew -bump-revision={bump}"))
 }
 
-/// As far as it is by the data itself. Where the restored data is in place on all hosts, and not all were told so, nothing is replaced
-/// again: members that were started since may have taken in writes. Where it is on some, and these may have, somebody has to say that
-/// it is to be lost.
+/// Updates the marker's phase from the actual data. If every host has its restored data, nothing is replaced again even
+/// if some markers lag, because members started since may have accepted writes. If only some hosts have it and they may
+/// have accepted writes, the user must explicitly accept losing those.
 pub(super) fn as_it_is(note: Replacement, survey: &Survey<'_>, findings: &mut Findings) -> Replacement {
     if !replaces(&note) {
         return note;
@@ -103,7 +104,7 @@ pub(super) fn as_it_is(note: Replacement, survey: &Survey<'_>, findings: &mut Fi
     let has_it = |name: &MemberName| {
         let data = survey.member(name).and_then(|member| member.facts()).map(|facts| &facts.data_dir);
         let is_it = |run: &String| note.id.as_ref() == Some(run);
-        // What lies ready still takes the place of whatever its host has started there on nothing.
+        // Data that is still staged will replace anything that the host created by starting the member empty.
         data.is_some_and(|data| {
             data.has_member && data.set_aside.iter().any(is_it) && !data.laid_ready.iter().any(is_it)
         })
@@ -122,12 +123,14 @@ pub(super) fn as_it_is(note: Replacement, survey: &Survey<'_>, findings: &mut Fi
             None,
             Words {
                 seen: format!(
-                    "{served} members were started on their restored data after run {} was cut off, and may have taken in writes since",
+                    "{served} members were started on their restored data after run {} was interrupted, and may have \
+                     accepted writes since",
                     note.id.as_deref().unwrap_or("?")
                 ),
-                must: "what was acknowledged is given up only by somebody who says so".to_owned(),
+                must: "acknowledged writes are discarded only at your explicit request".to_owned(),
                 fix: format!(
-                    "`{} {}` restores all members again: what was written since is lost, and stays in the data that is moved aside",
+                    "run `{} {}` to restore all members again. The later writes are lost, but remain in the data \
+                     that is moved aside",
                     note.command(),
                     start_over_options(note.bump_revision)
                 ),
@@ -138,8 +141,8 @@ pub(super) fn as_it_is(note: Replacement, survey: &Survey<'_>, findings: &mut Fi
     note
 }
 
-/// Whether data is still to be put in place. Later, members are only started: all hold the same, so it is no matter which
-/// of them have served already.
+/// Returns whether data still has to be replaced. In later phases members are only started. They all got the same data,
+/// so it does not matter which have already served.
 pub(super) fn replaces(note: &Replacement) -> bool {
     match note.phase {
         ReplacementPhase::Replacing => true,
@@ -147,7 +150,8 @@ pub(super) fn replaces(note: &Replacement) -> bool {
     }
 }
 
-/// A note came from a host: its paths are only used where they are those that were seen, or would be made.
+/// Checks a marker against the cluster. It comes from a host, so its paths are used only if they match the observed or
+/// planned ones.
 pub(super) fn check(
     note: &Replacement,
     from: &RestoreInput<'_>,
@@ -165,13 +169,13 @@ pub(super) fn check(
     }
     let mut wrong = Vec::new();
     if !note.members.keys().eq(survey.members.iter().map(|member| &member.view.name).collect::<BTreeSet<_>>()) {
-        wrong.push("the note speaks of other members than the spec declares".to_owned());
+        wrong.push("the marker file lists different members than the spec".to_owned());
     }
     for (name, noted) in &note.members {
-        // Of one that could not be looked at, a refusal tells already.
+        // A member that could not be observed already has a refusal.
         let Some(seen) = members.get(name) else { continue };
         if noted.data_dir != seen.data_dir || noted.wal_dir != seen.wal_dir {
-            wrong.push(format!("{name}: the note speaks of another data directory than the one that is configured"));
+            wrong.push(format!("{name}: the data directory in the marker file differs from the configured one"));
         }
     }
     if !wrong.is_empty() {
@@ -179,22 +183,24 @@ pub(super) fn check(
     }
 }
 
-/// Members of one cluster come from one assembly. Where those of the run that began it are gone, it is begun anew.
+/// Returns whether the restore can be resumed. All members' data must come from the same assembly, so the restore
+/// starts over if the original run's packed directories are gone.
 pub(super) fn can_go_on(from: &RestoreInput<'_>, note: &Replacement, means: RestoreMeans) -> bool {
     let id = note.id.as_deref().unwrap_or_default();
     means != RestoreMeans::ForceNewCluster || !replaces(note) || (from.packed)(id)
 }
 
-/// Once members were started, the others may have taken writes: a member that is gone has no data to come back with.
+/// Refuses to resume if a member has disappeared. The others may have accepted writes since they started, and it has no
+/// data to rejoin with.
 fn lost_while_starting(made: &CreateAction, backup: &RestoreSource, findings: &mut Findings) {
     findings.refuse(
         PlanRule::MemberFound,
         None,
         Words {
-            seen: format!("all members had their restored data, and of {} nothing is there any more", made.member),
-            must: "a restore that was begun is finished with the members that it was begun with".to_owned(),
+            seen: format!("all members had their restored data, but {} is now missing from its host", made.member),
+            must: "a restore must finish with the members that it started with".to_owned(),
             fix: format!(
-                "begin it again: `quorate restore {} {}`",
+                "start over with `quorate restore {} {}`",
                 start_over_options(backup.bump_revision),
                 argument(backup)
             ),
@@ -203,7 +209,7 @@ fn lost_while_starting(made: &CreateAction, backup: &RestoreSource, findings: &m
     );
 }
 
-/// What the note will say; where one is there, the very same.
+/// Returns the content of the marker file: the existing marker, or a new one.
 pub(super) fn replacement(
     from: &RestoreInput<'_>,
     survey: &Survey<'_>,
@@ -243,7 +249,7 @@ pub(super) fn replacement(
         over: over(from, survey),
         source: from.backup.id.clone(),
         bump_revision: from.backup.bump_revision,
-        // They hold the same, to the last bit: none must wait for another.
+        // All members have identical data, so none has to wait for another.
         first: members.keys().cloned().collect(),
         then: Vec::new(),
         member_list: Vec::new(),
@@ -251,13 +257,13 @@ pub(super) fn replacement(
     }
 }
 
-/// The replacement that this one is begun in the stead of, where it had replaced data already.
+/// Returns the ID of the replacement that this one supersedes, if it had already replaced data.
 fn over(from: &RestoreInput<'_>, survey: &Survey<'_>) -> Option<String> {
     match notes(from.input.inventory) {
         Notes::None => None,
         Notes::One(note) if note.kind == ReplacementKind::Readd => None,
         Notes::One(note) => why_touched(survey, &note).and(note.over.or(note.id)),
-        // Notes that differ are of several runs.
+        // Markers that differ come from several runs.
         Notes::Wrong(_) => Some("?".to_owned()),
     }
 }

@@ -1,4 +1,4 @@
-//! Choices: what is possible once the cluster version has moved, and what each way costs.
+//! The rollback options after the cluster version has advanced, and what each costs.
 
 use serde::{Deserialize, Serialize};
 
@@ -9,43 +9,43 @@ use crate::plan::rollback::{BackupTaken, RollbackInput, points};
 use crate::plan::survey::Survey;
 use crate::units::{ClusterName, MemberName, Minor, Version};
 
-/// The ways back of a completed upgrade.
+/// The options for rolling back a completed upgrade.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Choices {
     pub cluster: ClusterName,
     pub from: Version,
     pub to: Version,
     pub cluster_version: Minor,
-    /// Why the old binaries cannot simply be put back.
+    /// Why the old binaries cannot simply be swapped back.
     pub no_swap: String,
     pub source: String,
-    /// The rollback points of all members, or which members have none.
+    /// The rollback points of all members, or the members that lack one.
     pub points: Result<PointSet, Vec<String>>,
-    /// The backup of the run that left that version, or the newest one of it.
+    /// The backup taken by the run that left the old version, otherwise that version's newest backup.
     pub restore: Option<BackupTaken>,
-    /// etcd itself has a way down, and how that goes.
+    /// A description of etcd's own downgrade, if it has one.
     pub downgrade: Option<String>,
-    /// The version to declare, for `apply` to take that way. `None`: it is not one that quorate takes.
+    /// The version to declare so that `apply` downgrades. `None` if quorate does not support that downgrade.
     pub declare: Option<Version>,
 }
 
-/// The points of all members, the longest log first: the order in which they are started.
+/// The rollback points of all members, in start order: longest log first.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct PointSet {
     pub version: Version,
     pub members: Vec<(MemberName, RollbackPointFacts)>,
-    /// Entries of the raft log since the newest of them: the writes among these are lost. `None`: not known.
+    /// The number of raft entries since the newest point, whose writes are lost. `None` if unknown.
     pub lost: Option<u64>,
 }
 
 impl PointSet {
-    /// When the last of them was taken.
+    /// Returns the time of the newest point.
     pub fn taken_last(&self) -> &str {
         self.members.iter().map(|(_, point)| point.taken_at.as_str()).max().unwrap_or_default()
     }
 
-    /// The runs that took them.
+    /// Returns the runs that took the points.
     pub fn runs(&self) -> Vec<&str> {
         let mut runs: Vec<&str> = self.members.iter().map(|(_, point)| point.run.as_str()).collect();
         runs.sort_unstable();
@@ -69,7 +69,8 @@ pub fn of(from: &RollbackInput<'_>, survey: &Survey<'_>, ground: &Ground, to: &V
     }
 }
 
-/// The version that was there before, or, where the way down does not lead to so old a patch, the last one of its minor.
+/// Returns the version to declare for a downgrade: the previous one, or the latest patch of its minor version if the
+/// previous one is too old.
 fn declare(from: &RollbackInput<'_>, to: &Version, rung: &Rung) -> Option<Version> {
     let least = rung.downgrade.as_ref()?.old_at_least.as_ref();
     let can_be = |version: &&Version| least.is_none_or(|least| *version >= least);

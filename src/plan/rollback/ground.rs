@@ -1,4 +1,4 @@
-//! Ground: what each member runs, or would be started with, and the old binary that is kept for it.
+//! Determines each member's running or installed version, and the old binary that is kept for it.
 
 use std::collections::BTreeSet;
 
@@ -12,34 +12,34 @@ use crate::plan::steps::settings;
 use crate::plan::survey::{Standing, Survey, Surveyed};
 use crate::units::{Sha256, Version};
 
-/// The rule that is broken where no old binary is kept, or another one than was there.
+/// The rule that is violated if the old binary is missing or has changed.
 #[doc(hidden)]
 #[deprecated(note = "use `PlanRule::OldBinaryKept`")]
 pub const NOT_KEPT: &str = PlanRule::OldBinaryKept.name();
 
-/// What is known of all members' versions.
+/// A summary of the members' versions.
 pub struct Ground {
     pub newest: Version,
     pub oldest: Version,
-    /// How many different ones.
+    /// The number of distinct versions.
     pub different: usize,
-    /// All members answer, and run the newest.
+    /// All members respond and run the newest minor version.
     pub all_serve_newest: bool,
-    /// All members answer.
+    /// All members respond.
     pub all_serve: bool,
-    /// `m1 runs 3.2.32, m2 is down on 3.2.32`.
+    /// A description of each member, such as `m1 runs 3.2.32, m2 runs 3.1.20`.
     pub each: String,
 }
 
 impl Ground {
-    /// `None`: a host or a binary could not be seen, or there are other refusals already; they say which.
+    /// Returns `None` if a host or binary could not be observed, or if `findings` already has refusals.
     pub fn of(survey: &Survey<'_>, findings: &mut Findings) -> Option<Self> {
         let mut versions = BTreeSet::new();
         let mut each = Vec::new();
         for member in &survey.members {
             match (member.facts(), version(member)) {
                 (Some(_), Some(version)) => {
-                    let how = if member.etcd().is_some() { "runs" } else { "does not answer, its binary is" };
+                    let how = if member.etcd().is_some() { "runs" } else { "does not respond, and its binary is" };
                     each.push(format!("{} {how} {version}", member.view.name));
                     versions.insert(version.clone());
                 }
@@ -66,7 +66,7 @@ impl Ground {
     }
 }
 
-/// What a member runs, or, if it does not answer, what its file is.
+/// Returns the member's running version, or its installed version if it does not respond.
 pub fn version<'a>(member: &Surveyed<'a>) -> Option<&'a Version> {
     member.etcd().map(|etcd| &etcd.server_version).or_else(|| member.facts()?.binary.version.as_ref())
 }
@@ -76,17 +76,17 @@ fn refuse_unseen(member: &Surveyed<'_>, findings: &mut Findings) {
         Standing::HostUnknown { why } => (
             PlanRule::HostReachable,
             why.to_owned(),
-            "make the host reachable by `ssh` as the spec says, then run it again",
+            "make the host reachable over `ssh` with the spec's connection settings, then run this command again",
         ),
         Standing::Absent { .. } => (
             PlanRule::MemberFound,
-            "no unit, no process and no data directory of this member".to_owned(),
-            "check the member's address, and the `runtime` block (unit name, folder)",
+            "found no unit, process or data directory for this member".to_owned(),
+            "check the member's address and the `runtime` block (unit name, directory)",
         ),
         _ => (
             PlanRule::MemberBinary,
-            format!("{} does not answer, and its binary is not there or does not say its version", member.view.name),
-            "put the release there that the other members run, then run it again",
+            format!("{} does not respond, and its binary is missing or does not report its version", member.view.name),
+            "install the release that the other members run, then run this command again",
         ),
     };
     findings.refuse(
@@ -94,7 +94,7 @@ fn refuse_unseen(member: &Surveyed<'_>, findings: &mut Findings) {
         Some(member.view),
         Words {
             seen,
-            must: "of every member it is known what it runs: going back is for all of them".to_owned(),
+            must: "every member's version must be known, because the rollback covers all of them".to_owned(),
             fix: fix.to_owned(),
         }
         .with_hints(if member.host().is_none() { &member.view.failure.hints } else { &[] }),
@@ -102,20 +102,22 @@ fn refuse_unseen(member: &Surveyed<'_>, findings: &mut Findings) {
     );
 }
 
-/// Whether the member's binary is to be changed: neither what runs nor its file is the old one yet.
+/// Returns whether both the member's process and its binary on disk are already at `to`.
 pub fn is_on(member: &Surveyed<'_>, to: &Version) -> bool {
     let file = member.facts().and_then(|facts| facts.binary.version.as_ref());
     version(member) == Some(to) && (file == Some(to) || file.is_none())
 }
 
-/// What a member gets where none is kept for it: somebody has upgraded it by hand. `None` where one is, or no release is at hand.
+/// Returns the release to install if the host did not keep the old binary, as after a manual upgrade. `None` if it did,
+/// or if the release is unavailable.
 pub fn release_for<'a>(from: &RollbackInput<'a>, member: &Surveyed<'_>, to: &Version) -> Option<&'a ReleasePin> {
     let host = member.host().filter(|host| !host.staged.contains_key(to))?;
     let is_it = |pin: &&ReleasePin| pin.version == *to && pin.arch == host.arch && pin.binaries.contains_key("etcd");
     from.input.releases.iter().find(is_it)
 }
 
-/// The change of one member's binary back to the kept one. Refused where none is kept, and no release has come in its place.
+/// Returns the change that swaps the member back to its kept binary. Refuses if none was kept and the release is
+/// unavailable.
 pub fn back(
     from: &RollbackInput<'_>,
     survey: &Survey<'_>,
@@ -130,9 +132,10 @@ pub fn back(
     let here = host.staged.get(to);
     let (new_sha256, source) = match (remembered, here) {
         (Some(old), Some(here)) if old == here => (*old, staged),
-        // Another build of that version lies at the usual place: then it was kept beside that, under its own digest.
+        // Another build of that version has the usual path, so the old binary was kept next to it with a digest suffix.
         (Some(old), Some(_)) => (*old, format!("{staged}.{}", digest_ending(*old))),
-        // No run in this state tells what was kept: the note beside it does, or what others run.
+        // No recorded run has the old binary's digest. Verify it against its .sha256 file, or against what other
+        // members run.
         (None, Some(here)) => match host.kept_as.get(to) {
             Some(kept) if kept != here => {
                 refuse_changed(member, (to, &staged), (*kept, *here), findings);
@@ -152,7 +155,8 @@ pub fn back(
             };
             if remembered != Some(&release.sha256) {
                 let text = format!(
-                    "no etcd {to} is kept on {}: {} gets that of the release, which may be another build than it had",
+                    "etcd {to} was not kept on {}, so {} gets the release's binary, which may be a different build \
+                     than it had",
                     member.view.host_label, member.view.name
                 );
                 findings.warn(PlanRule::OldBinaryKept, Some(&member.view.name), text, None);
@@ -166,7 +170,7 @@ pub fn back(
     let (runs, file) = (version(member)?, facts.binary.version.as_ref());
     Some(BinaryChange {
         path: facts.binary.path.clone(),
-        // Its file may be a newer one already, while the process runs the one that is gone back to.
+        // The file on disk may already be newer while the process still runs the rollback target.
         old_sha256: [facts.binary.sha256, member.running_sha256()].into_iter().flatten().find(|now| *now != new_sha256),
         new_sha256,
         staged: source,
@@ -184,8 +188,8 @@ fn warn_not_vouched_for(
         return;
     }
     let text = format!(
-        "no run in this state tells which etcd {to} {} had, and no member runs the one that is kept on {} (sha256 {}): it is \
-         taken as it is",
+        "no recorded run shows which build of etcd {to} {} had, and no member runs the one kept on {} (sha256 {}), \
+         so it is used unverified",
         member.view.name,
         member.view.host_label,
         kept.short()
@@ -193,7 +197,7 @@ fn warn_not_vouched_for(
     findings.warn(PlanRule::OldBinaryKept, Some(&member.view.name), text, None);
 }
 
-/// As the script that keeps a second build of one version names it.
+/// Returns the file name suffix that the host script gives a second build of the same version.
 fn digest_ending(digest: Sha256) -> String {
     digest.to_string().chars().take(8).collect()
 }
@@ -209,13 +213,16 @@ fn refuse_changed(
         Some(member.view),
         Words {
             seen: format!(
-                "the etcd {to} that is kept on {} was changed since: sha256 {}; {} when it was kept",
+                "the etcd {to} binary kept on {} has changed: its sha256 is {}, but was {} when it was kept",
                 member.view.host_label,
                 here.short(),
                 kept.short()
             ),
-            must: format!("{path} is what {} ran before", member.view.name),
-            fix: format!("put that etcd {to} there again (mode 0755), and remove {path}.sha256 if it is another build"),
+            must: format!("{path} must be the binary that {} ran before", member.view.name),
+            fix: format!(
+                "restore the etcd {to} binary at that path (mode 0755), and remove {path}.sha256 if it is a \
+                 different build"
+            ),
         },
         None,
     );
@@ -227,17 +234,19 @@ fn refuse_not_kept(
     (to, staged): (&Version, &str),
     findings: &mut Findings,
 ) {
-    let mut seen = format!("no etcd {to} is kept on {}", member.view.host_label);
+    let mut seen = format!("etcd {to} was not kept on {}", member.view.host_label);
     for missing in from.input.missing_releases {
-        seen.push_str(&format!(", and its release cannot be had: {missing}"));
+        seen.push_str(&format!(", and its release is unavailable: {missing}"));
     }
     findings.refuse(
         PlanRule::OldBinaryKept,
         Some(member.view),
         Words {
             seen,
-            must: format!("the binary that {} had before is there, at {staged}", member.view.name),
-            fix: format!("put the etcd of {to} there (mode 0755), or say which version to go back to: -to VERSION"),
+            must: format!("the previous binary of {} must be at {staged}", member.view.name),
+            fix: format!(
+                "copy etcd {to} to that path (mode 0755), or pass the version to roll back to with -to VERSION"
+            ),
         },
         None,
     );

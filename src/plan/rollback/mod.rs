@@ -1,10 +1,10 @@
-//! Rollback: back to the version that members had before. (what was seen, what is known, what the last run left, what was
-//! asked for) -> a plan, or what is possible and what it costs, or that there is nothing to do, or refusals.
+//! Plans a rollback to the members' previous version, from the inventory, the knowledge, the last run and the user's
+//! request. The result is a plan, a list of options with their costs, nothing to do, or refusals.
 //!
-//! While the cluster version has not moved, the old binaries are put back, one member at a time, and nothing is lost.
-//! Once it has, what is left loses writes: the rollback points of all members together, or a restore. A person chooses.
-//! The live cluster decides which of these it is; the last run only says which version was there before, and which
-//! backup belongs to it.
+//! Until the cluster version advances, the old binaries are swapped back one member at a time and nothing is lost.
+//! After that, both remaining options lose writes: the rollback points of all members, or a restore. The user has to
+//! choose. The live cluster determines which case applies. The last run only supplies the previous version and its
+//! backup.
 
 mod choices;
 mod ground;
@@ -35,38 +35,38 @@ use crate::plan::{Input, basis};
 use crate::units::{MemberName, Minor, Revision, Sha256, Version};
 use ground::Ground;
 
-/// What a person asked for.
+/// The rollback that the user requested.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Asked {
-    /// The version to go back to, where it is not clear by itself.
+    /// The version to roll back to, if it is ambiguous.
     pub to: Option<Version>,
     pub by: By,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum By {
-    /// Whatever loses nothing.
+    /// Any method that loses no data.
     #[default]
     Swap,
-    /// The rollback points of all members: the writes since are lost.
+    /// Use the rollback points of all members, losing all later writes.
     Points,
-    /// Not at all: one that was cut off before any data was replaced is given up.
+    /// Cancel a rollback that was interrupted before it replaced any data.
     Cancel,
 }
 
-/// A run that changed the version of members, as far as the state knows it.
+/// A run that changed the members' version, as recorded in the state directory.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LastRun {
     pub run: String,
     pub from: Version,
     pub to: Version,
-    /// Digest of what each member ran before.
+    /// The digest of each member's binary before the run.
     pub binaries: BTreeMap<MemberName, Sha256>,
     pub backup: Option<BackupTaken>,
 }
 
 impl LastRun {
-    /// It took members to an older release.
+    /// Returns whether the run moved members to an older release.
     pub fn goes_down(&self) -> bool {
         self.from > self.to
     }
@@ -77,31 +77,32 @@ impl LastRun {
 pub struct BackupTaken {
     pub id: String,
     pub dir: String,
-    /// RFC 3339, UTC.
+    /// When the backup was taken, in RFC 3339 format and UTC.
     pub taken_at: String,
     pub revision: Option<Revision>,
 }
 
-/// What came of it.
+/// The result of planning a rollback.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Rollback {
     Plan(Box<Plan>),
-    /// In one sentence, why.
+    /// There is nothing to do, for the reason in this sentence.
     Nothing(String),
-    /// The cluster version has moved: each way loses writes, and a person chooses.
+    /// The cluster version has advanced. Every option loses writes, so the user has to choose.
     Choices(Box<Choices>),
 }
 
-/// Everything that a rollback is planned from.
+/// The inputs of a rollback plan.
 #[derive(Clone, Copy)]
 pub struct RollbackInput<'a> {
     pub input: Input<'a>,
-    /// Runs that changed the version of members, the newest first, down to the one that left the version that is asked for.
+    /// The runs that changed the members' version, newest first, back to the one that started from the requested
+    /// version.
     pub runs: &'a [LastRun],
-    /// The newest backup of each version of etcd.
+    /// The newest backup for each etcd version.
     pub backups: &'a BTreeMap<Version, BackupTaken>,
     pub asked: &'a Asked,
-    /// The newest run was a rollback that did not come to its end: it owes its proof, also where all members are back.
+    /// The latest run was an unfinished rollback. It still has to be verified, even if all members are rolled back.
     pub is_unproved: bool,
 }
 
@@ -110,14 +111,14 @@ impl<'a> RollbackInput<'a> {
         self.runs.first()
     }
 
-    /// The last run that took members away from a version.
+    /// Returns the last run that moved members off `version`.
     fn left(&self, version: &Version) -> Option<&'a LastRun> {
         self.runs.iter().find(|run| run.from == *version)
     }
 }
 
-/// The spec declares what some members run still, others are on a newer release, and the cluster version has not followed them: that
-/// asks for the way back on which nothing is lost.
+/// Returns whether the spec implies a lossless rollback: it declares the release that some members still run, others
+/// run a newer one, and the cluster version has not advanced.
 #[must_use]
 pub fn is_declared(input: &Input<'_>) -> bool {
     let (survey, to) = (Survey::of(input.inventory), &input.cluster.version);
@@ -127,7 +128,7 @@ pub fn is_declared(input: &Input<'_>) -> bool {
     cluster_version(&survey) == Some(to.minor()) && runs(Version::eq) && runs(Version::gt)
 }
 
-/// Plans it, or says every reason why not.
+/// Plans the rollback, or returns every reason to refuse.
 pub fn plan(from: &RollbackInput<'_>) -> Result<Rollback, Vec<Refusal>> {
     let survey = Survey::of(from.input.inventory);
     match replacing::notes(from.input.inventory) {
@@ -147,10 +148,11 @@ pub fn plan(from: &RollbackInput<'_>) -> Result<Rollback, Vec<Refusal>> {
         Notes::One(_) => return Err(replacing::refusals(from.input.inventory)),
     }
     if from.asked.by == By::Cancel {
-        return Ok(Rollback::Nothing("no rollback is under way that could be given up".to_owned()));
+        return Ok(Rollback::Nothing("there is no rollback in progress to cancel".to_owned()));
     }
     let mut findings = Findings::default();
-    // A stranger is not taken back with the others, by whatever way: it never was where they were.
+    // A member of another cluster is never rolled back with the others, by any method, because it does not share their
+    // history.
     let is_one = health::one_cluster(&survey, &mut findings);
     if is_one && from.asked.by == By::Swap {
         health::data_of_one_cluster(&survey, &mut findings);
@@ -180,7 +182,7 @@ pub fn plan(from: &RollbackInput<'_>) -> Result<Rollback, Vec<Refusal>> {
     }
 }
 
-/// The releases that a way back would need because no binary was kept for it: version and architecture, each once.
+/// Returns the releases to fetch because a host did not keep the old binary, by version and architecture.
 #[must_use]
 pub fn wanted_releases(from: &RollbackInput<'_>) -> BTreeSet<(Version, String)> {
     let (survey, mut findings) = (Survey::of(from.input.inventory), Findings::default());
@@ -191,8 +193,9 @@ pub fn wanted_releases(from: &RollbackInput<'_>) -> BTreeSet<(Version, String)> 
     hosts.map(|host| (to.clone(), host.arch.clone())).collect()
 }
 
-/// A way down was begun, and not all have arrived: what would be undone is that, and the way back is a way up. By what etcd
-/// was told; or by the last run, for a leader of an older version may have ended what etcd was told early.
+/// Refuses a rollback during an unfinished downgrade, because reverting that is an upgrade. The downgrade is detected
+/// from etcd's downgrade state, or from the last run, because a leader on the older version may have cleared that state
+/// early.
 fn refuse_on_the_way_down(from: &RollbackInput<'_>, survey: &Survey<'_>, findings: &mut Findings) -> bool {
     let by_last_run = from.last().filter(|last| last.goes_down()).map(|last| last.to.minor());
     let Some(to) = survey.downgrade_to().or(by_last_run) else { return false };
@@ -203,20 +206,20 @@ fn refuse_on_the_way_down(from: &RollbackInput<'_>, survey: &Survey<'_>, finding
         survey.serving().map(|(_, etcd)| &etcd.server_version).filter(|runs| runs.minor() > to).collect();
     let Some(newest) = above.iter().max() else { return false };
     let lower = from.last().map(|last| &last.to).filter(|version| version.minor() == to);
-    let lower = lower.map_or_else(|| format!("of a {to} release"), |version| format!("= \"{version}\""));
+    let lower = lower.map_or_else(|| format!("to a {to} release"), |version| format!("= \"{version}\""));
     findings.refuse(
         PlanRule::DowngradeUnderWay,
         None,
         Words {
             seen: format!(
-                "a way down to {to} was begun, and {} of {} members run {newest}",
+                "a downgrade to {to} is in progress, and {} of {} members still run {newest}",
                 above.len(),
                 survey.members.len()
             ),
-            must: "a way down is finished, or gone back up, by what the spec declares".to_owned(),
+            must: "a downgrade must be finished or canceled by declaring a version in the spec".to_owned(),
             fix: format!(
-                "to go back up: version = \"{newest}\" and `quorate apply` (it cancels the downgrade, and nothing is \
-                 lost); to finish: version {lower} and `quorate apply`"
+                "to cancel it without losing data, set version = \"{newest}\" and run `quorate apply`; to finish it, \
+                 set version {lower} and run `quorate apply`"
             ),
         },
         None,
@@ -230,8 +233,8 @@ enum Target {
     Refused,
 }
 
-/// Which version: the asked one; in a mixed cluster that of the members that are not done; else what was there before the
-/// last run, or what the rollback points are of.
+/// Returns the version to roll back to: the requested one, otherwise the oldest in a mixed cluster, otherwise the
+/// version before the last run, otherwise that of the rollback points.
 fn target(from: &RollbackInput<'_>, survey: &Survey<'_>, ground: &Ground, findings: &mut Findings) -> Target {
     let newest = &ground.newest;
     if let Some(asked) = &from.asked.to {
@@ -254,8 +257,8 @@ fn target(from: &RollbackInput<'_>, survey: &Survey<'_>, ground: &Ground, findin
         }
         if last.to == *newest && last.from > *newest {
             let why = format!(
-                "the last run took all members down from {0} to {newest}; to go up again, declare version = \"{0}\", and \
-                 apply",
+                "the last run downgraded all members from {0} to {newest}; to upgrade again, declare version = \
+                 \"{0}\" and apply",
                 last.from
             );
             return nothing(from, ground, newest, why);
@@ -268,21 +271,21 @@ fn target(from: &RollbackInput<'_>, survey: &Survey<'_>, ground: &Ground, findin
         Some(version) => Target::To(version),
         None => {
             let why = format!(
-                "all members run {newest}, and neither a run of this state nor a rollback point on the hosts says what \
-                 was there before (`-to VERSION` would)"
+                "all members run {newest}, and no recorded run or rollback point shows the previous version (pass it \
+                 with `-to VERSION`)"
             );
             nothing(from, ground, newest, why)
         }
     }
 }
 
-/// All are of this version. Who is down was stopped on the way up or back, by a run that was cut off: it is brought up. Rollback
-/// points would take away what was written since, for nothing.
+/// Handles a cluster whose members all have `version`. A member that an interrupted upgrade or rollback left stopped is
+/// started. Using rollback points would needlessly lose later writes.
 fn already(from: &RollbackInput<'_>, ground: &Ground, version: &Version) -> Target {
     if from.is_unproved && from.asked.by == By::Swap {
         return Target::To(version.clone());
     }
-    nothing(from, ground, version, format!("all members run {version} already"))
+    nothing(from, ground, version, format!("all members already run {version}"))
 }
 
 fn nothing(from: &RollbackInput<'_>, ground: &Ground, version: &Version, why: String) -> Target {
@@ -297,9 +300,9 @@ fn refuse_upward(asked: &Version, newest: &Version, findings: &mut Findings) {
         PlanRule::RollbackTarget,
         None,
         Words {
-            seen: format!("-to {asked}; the newest that a member runs is {newest}"),
-            must: "a rollback goes back".to_owned(),
-            fix: format!("to go up, declare version = \"{asked}\" in the spec, and apply"),
+            seen: format!("-to {asked} is newer than {newest}, the newest version that a member runs"),
+            must: "the target of a rollback must be an older version".to_owned(),
+            fix: format!("to upgrade, declare version = \"{asked}\" in the spec and apply"),
         },
         None,
     );
@@ -311,21 +314,21 @@ fn refuse_unclear(ground: &Ground, findings: &mut Findings) {
         None,
         Words {
             seen: format!("members run {} different versions: {}", ground.different, ground.each),
-            must: "there is one version to go back to".to_owned(),
-            fix: "say which: -to VERSION".to_owned(),
+            must: "the version to roll back to must be unambiguous".to_owned(),
+            fix: "pass -to VERSION".to_owned(),
         },
         None,
     );
 }
 
-/// Where the cluster stands between the two versions.
+/// The state of the cluster between the two versions.
 enum Situation<'k> {
     /// The cluster version is still the old one, and the old binary can read what the new one wrote.
     Mixed,
     Completed {
         rung: &'k Rung,
     },
-    /// Nobody serves, and a person asked for the rollback points: they are right in any case.
+    /// No member is serving, and the user asked for the rollback points, which are valid in any state.
     Down,
 }
 
@@ -345,21 +348,23 @@ fn situation<'k>(
         let cluster = survey.agreed(|etcd| etcd.cluster_version.clone()).flatten().map(|version| version.minor());
         refuse(
             PlanRule::OneMinorAtATime,
-            format!("{to} is to be gone back to; members run {newest}"),
-            "a way back leads over one minor: that of the last upgrade",
+            format!("the rollback target is {to}, but members run {newest}"),
+            "a rollback can revert only one minor version, that of the last upgrade",
             match cluster {
                 Some(minor) if minor == to.minor() => format!(
-                    "the cluster is at {minor} still: put a {minor} binary back, by hand, on the members that run {}, one after \
-                     the other, and restart each",
+                    "the cluster version is still {minor}: on each member that runs {}, one at a time, restore a \
+                     {minor} binary by hand and restart it",
                     newest.minor()
                 ),
                 _ => match from.backups.get(to) {
                     Some(backup) => format!(
-                        "declare version = \"{to}\", and `quorate restore {}` puts back what was there at {}: all members stop for that, and \
-                         every write since is lost",
+                        "declare version = \"{to}\" and run `quorate restore {}` to return to the data as of {}. \
+                         That stops all members and loses all later writes",
                         backup.id, backup.taken_at
                     ),
-                    None => format!("restore a backup of that version instead; none of {to} is kept here"),
+                    None => {
+                        format!("restore a backup of that version instead; there is no {to} backup on this machine")
+                    }
                 },
             },
         );
@@ -369,18 +374,23 @@ fn situation<'k>(
         if from.asked.by == By::Points {
             return Some(Situation::Down);
         }
-        // Members of quorate's own making it starts as they are, also in the middle of an upgrade.
+        // `apply` starts members that quorate created as they are, even in the middle of an upgrade.
         let start = if from.input.cluster.runtime.is_managed() {
-            "`quorate apply` starts the members as they are (their data is there); then run this again"
+            "start the members unchanged with `quorate apply` (they have their data), then run this command again"
         } else {
-            "start the members (their data is there), then plan again"
+            "start the members (they have their data), then plan again"
         };
         let or_points = rung.is_some() && points::find(survey, to).is_ok();
-        let points = if or_points { "; or, losing the writes since: `quorate rollback -points`" } else { "" };
+        let points = if or_points {
+            "; or run `quorate rollback -points`, which loses all writes since the points were taken"
+        } else {
+            ""
+        };
         refuse(
             PlanRule::ClusterAnswers,
-            format!("no member answers: {}", ground.each),
-            "at least one member answers: whether the cluster version has moved can only be learned from it",
+            format!("no member responds: {}", ground.each),
+            "at least one member must respond, because only a member can report whether the cluster version has \
+             advanced",
             format!("{start}{points}"),
         );
         return None;
@@ -388,14 +398,15 @@ fn situation<'k>(
     let Some(live) = cluster_version(survey) else {
         refuse(
             PlanRule::ClusterVersionDecided,
-            "members answer different cluster versions, or none".to_owned(),
-            "the cluster version is the same on all members that answer: whether a swap back is possible rests on it",
-            "wait a few seconds and run it again".to_owned(),
+            "members report different cluster versions, or none".to_owned(),
+            "all responding members must report the same cluster version, because it determines whether the old \
+             binaries can be swapped back",
+            "wait a few seconds and run this command again".to_owned(),
         );
         return None;
     };
     let Some(rung) = rung else {
-        // Another patch of the same minor: nothing has moved.
+        // Another patch of the same minor version, so the cluster version has not changed.
         return no_points_needed(from, findings).then_some(Situation::Mixed);
     };
     if live == rung.to {
@@ -404,9 +415,9 @@ fn situation<'k>(
     if live != rung.from {
         refuse(
             PlanRule::MembersNearClusterVersion,
-            format!("the cluster version is {live}; {} -> {} is to be undone", rung.from, rung.to),
-            "the cluster is at one of the two versions",
-            "say which version to go back to: -to VERSION".to_owned(),
+            format!("the cluster version is {live}, but the rollback would revert {} -> {}", rung.from, rung.to),
+            "the cluster version must be one of those two versions",
+            "pass the version to roll back to with -to VERSION".to_owned(),
         );
         return None;
     }
@@ -415,28 +426,29 @@ fn situation<'k>(
         refuse(
             PlanRule::MemberDeclared,
             format!(
-                "all declared members serve {newest}, and the cluster version is still {live}: the cluster has {undeclared} \
-                 besides, which the spec does not declare"
+                "all declared members run {newest}, but the cluster version is still {live}, and the cluster also \
+                 has {undeclared}, which the spec does not declare"
             ),
-            "the spec declares every member of the cluster: whoever runs the older version keeps the cluster version there",
-            "add a member block for each of them, then run it again".to_owned(),
+            "the spec must declare every member, because any member on the older version holds the cluster version \
+             back",
+            "add a member block for each of them, then run this command again".to_owned(),
         );
         return None;
     }
     if ground.all_serve_newest {
         refuse(
             PlanRule::ClusterVersionAboutToMove,
-            format!("all members serve {newest}, and the cluster version is still {live}"),
-            "the cluster version moves within seconds of the last member's start, and an old binary that is put back \
-             while it does would not come up",
-            "wait a few seconds and run it again: it then says what is possible".to_owned(),
+            format!("all members run {newest}, but the cluster version is still {live}"),
+            "the cluster version advances within seconds of the last member's start, and an old binary swapped in at \
+             that moment would not start",
+            "wait a few seconds and run this command again to see the remaining options".to_owned(),
         );
         return None;
     }
     no_points_needed(from, findings).then_some(Situation::Mixed)
 }
 
-/// Members of the list that no declared one is; for where all declared members serve.
+/// Lists the members that are in the member list but not in the spec. Valid only if all declared members are serving.
 fn undeclared(survey: &Survey<'_>) -> String {
     let list = survey.serving_together().next().map(|(_, etcd)| &etcd.members);
     let unknown = list.into_iter().flatten().filter(|listed| survey.name_of(listed.id).is_none());
@@ -444,7 +456,7 @@ fn undeclared(survey: &Survey<'_>) -> String {
     names.collect::<Vec<_>>().join(", ")
 }
 
-/// What loses writes is not done where nothing has to be lost.
+/// Refuses `-points` when a lossless rollback is possible. Returns `true` if it was not requested.
 fn no_points_needed(from: &RollbackInput<'_>, findings: &mut Findings) -> bool {
     if from.asked.by == By::Swap {
         return true;
@@ -453,10 +465,12 @@ fn no_points_needed(from: &RollbackInput<'_>, findings: &mut Findings) -> bool {
         PlanRule::PointsNeeded,
         None,
         Words {
-            seen: "-points, and the cluster version has not moved".to_owned(),
-            must: "writes are only lost where there is no other way: here the old binaries can be put back one by one"
-                .to_owned(),
-            fix: "`quorate rollback`, without -points".to_owned(),
+            seen: "-points was given, but the cluster version has not advanced".to_owned(),
+            must:
+                "a rollback must not lose writes if it can avoid that, and here the old binaries can be swapped back \
+                 one at a time"
+                    .to_owned(),
+            fix: "run `quorate rollback` without -points".to_owned(),
         },
         None,
     );
@@ -467,7 +481,7 @@ fn cluster_version(survey: &Survey<'_>) -> Option<Minor> {
     survey.agreed(|etcd| etcd.cluster_version.as_ref().map(Version::minor)).flatten()
 }
 
-/// The plan around the steps.
+/// Builds the plan from its steps.
 pub(super) fn assemble(
     from: &RollbackInput<'_>,
     survey: &Survey<'_>,

@@ -1,4 +1,4 @@
-//! Rollback points: which of those on the hosts belong together, and in which order they may be started.
+//! Selects a consistent set of rollback points from the hosts, and the order in which to start their members.
 
 use std::collections::BTreeSet;
 
@@ -7,13 +7,15 @@ use crate::plan::rollback::PointSet;
 use crate::plan::survey::{Survey, Surveyed};
 use crate::units::{ClusterId, MemberName, Version};
 
-/// The points of one version, of all members; or which members have none.
+/// Returns every member's rollback point for `version`, or the reasons why the set is incomplete.
 ///
-/// Each member gives the newest that it has. They may be of several runs: an upgrade that was cut off and gone on with
-/// leaves some of the first run. That is as good: what makes them safe is that each is what its member was when it was
-/// stopped, and that the one with the longest log is started first. But all must be of one cluster, and of the one that
-/// runs: a restore makes another one, whose members would not talk to each other, and whose indexes say nothing here. And
-/// where the newest cannot be used no older one steps in for it: it would lack what the others say was acknowledged.
+/// Each member contributes its newest point. The points may come from several runs, because an upgrade that was
+/// interrupted and resumed keeps some from the first run. That is safe: each point is its member's state when it was
+/// stopped, and the member with the longest log is started first.
+///
+/// All points must belong to the running cluster. A restore creates a new cluster, whose members would reject the old
+/// ones and whose raft indexes are not comparable. If a member's newest point is unusable, an older one is not
+/// substituted, because it would lack entries that the others consider acknowledged.
 pub fn find(survey: &Survey<'_>, version: &Version) -> Result<PointSet, Vec<String>> {
     let cluster = cluster_of(survey, version);
     let mut found = Vec::new();
@@ -31,7 +33,7 @@ pub fn find(survey: &Survey<'_>, version: &Version) -> Result<PointSet, Vec<Stri
     if !missing.is_empty() {
         return Err(missing);
     }
-    // The longest log first; where indexes are equal, or one is not known, the one that was taken last.
+    // Sort by longest log first. If indexes are equal or any is unknown, sort by newest first.
     let all_known = found.iter().all(|(_, point)| point.raft_index.is_some());
     let length = |point: &RollbackPointFacts| point.raft_index.filter(|_| all_known);
     found.sort_by(|(_, a), (_, b)| (length(b), &b.taken_at).cmp(&(length(a), &a.taken_at)));
@@ -41,22 +43,22 @@ pub fn find(survey: &Survey<'_>, version: &Version) -> Result<PointSet, Vec<Stri
     Ok(PointSet { version: version.clone(), members: found, lost })
 }
 
-/// The list of members comes back as the last point has it. One that had left by then would not start; those that have left since would
-/// count for the quorum, and never come.
+/// Checks the points against the member list of the newest one, which the rollback restores. A member removed before
+/// then would not start. Members removed since would count toward quorum but never join.
 fn of_other_members(found: &[(MemberName, RollbackPointFacts)]) -> Vec<String> {
     let last = found.iter().filter(|(_, point)| !point.listed.is_empty());
     let Some((_, last)) = last.max_by(|(_, a), (_, b)| a.taken_at.cmp(&b.taken_at)) else { return Vec::new() };
     let gone = found.iter().filter_map(|(name, point)| {
         let id = point.member_id.filter(|id| !last.listed.contains(id))?;
         Some(format!(
-            "{name}: {} is of member {id}, which had left the cluster when the last of them was taken: it would not start \
-             with the others",
+            "{name}: {} belongs to member {id}, which had left the cluster when the last point was taken, so it \
+             would not start with the others",
             point.path
         ))
     });
     let fewer = (last.listed.len() > found.len()).then(|| {
         format!(
-            "{} is of a cluster of {} members, and {} are declared: they would wait for those that have left",
+            "{} is from a cluster of {} members, but {} are declared, and they would wait for the removed ones",
             last.path,
             last.listed.len(),
             found.len()
@@ -65,21 +67,24 @@ fn of_other_members(found: &[(MemberName, RollbackPointFacts)]) -> Vec<String> {
     gone.chain(fewer).collect()
 }
 
-/// Peer URLs come back as well: the others would look for a member where it was.
+/// Checks that the member's peer URLs have not changed. The rollback restores the old URLs, so its peers would dial the
+/// wrong address.
 fn moved_since(survey: &Survey<'_>, name: &MemberName, point: &RollbackPointFacts) -> Option<String> {
     let now =
         survey.serving_together().flat_map(|(_, etcd)| &etcd.members).find(|listed| listed.name == name.as_str())?;
     let has_moved = !point.peer_urls.is_empty() && !now.peer_urls.iter().any(|url| point.peer_urls.contains(url));
     has_moved.then(|| {
         format!(
-            "{name}: by {} its peers would look for it at {}, and it is at {} now (`etcdctl member update` moves it back)",
-            point.path, point.peer_urls.join(","), now.peer_urls.join(",")
+            "{name}: with {} its peers would dial {}, but it is now at {} (move it back with `etcdctl member update`)",
+            point.path,
+            point.peer_urls.join(","),
+            now.peer_urls.join(",")
         )
     })
 }
 
-/// The cluster whose points may be used: the one that members serve; where none does, the one that most of them have data of;
-/// else that of the point that was taken last.
+/// Returns the cluster whose points may be used: the serving one, otherwise the one that most members' data belongs to,
+/// otherwise that of the newest point.
 fn cluster_of(survey: &Survey<'_>, version: &Version) -> Option<ClusterId> {
     let of_data = || survey.members.iter().filter_map(|member| member.facts()?.data_dir.cluster_id);
     let of_most = || of_data().find(|id| of_data().filter(|other| other == id).count() * 2 > of_data().count());
@@ -94,7 +99,7 @@ fn of_version<'a>(member: &Surveyed<'a>, version: &Version) -> impl Iterator<Ite
     points.iter().filter(|point| point.member == member.view.name && point.version == *version)
 }
 
-/// Points of the member that are of what comes after this one. Both it and what it grew from stay good.
+/// Returns the member's points that come after `point`. That point and its ancestors stay valid after the rollback.
 pub fn taken_after<'a>(
     member: &Surveyed<'a>,
     point: &'a RollbackPointFacts,
@@ -114,7 +119,7 @@ fn newest<'a>(
 ) -> Result<&'a RollbackPointFacts, String> {
     let name = &member.view.name;
     let Some(data) = member.facts().map(|facts| &facts.data_dir) else {
-        return Err(format!("{name}: nothing was seen of it"));
+        return Err(format!("{name}: the member could not be observed"));
     };
     let is_of_cluster = |point: &RollbackPointFacts| point.cluster_id.zip(cluster).is_none_or(|(of, now)| of == now);
     let by_time = |a: &&RollbackPointFacts, b: &&RollbackPointFacts| a.taken_at.cmp(&b.taken_at);
@@ -122,11 +127,11 @@ fn newest<'a>(
     let Some(point) = of_version(member, version).filter(usable).max_by(by_time) else {
         return Err(match of_version(member, version).max_by(by_time) {
             Some(point) => not_of_this_history(name, point, cluster),
-            None => format!("{name}: no rollback point of {version} beside {}", data.path),
+            None => format!("{name}: no rollback point for {version} next to {}", data.path),
         });
     };
     if point.changed_since {
-        return Err(format!("{name}: {} was written to after it was taken", point.path));
+        return Err(format!("{name}: {} was modified after it was taken", point.path));
     }
     if data.outer_wal_dir().is_some() && point.wal_path.is_none() {
         return Err(format!("{name}: {} has no copy of the WAL directory", point.path));
@@ -134,7 +139,7 @@ fn newest<'a>(
     if !point.is_whole() {
         let then = point.files_then.unwrap_or_default();
         return Err(format!(
-            "{name}: {} has {} files of log and snapshots; it had {then} when it was taken",
+            "{name}: {} has {} WAL and snapshot files, but had {then} when it was taken",
             point.path, point.files
         ));
     }
@@ -144,18 +149,21 @@ fn newest<'a>(
 fn not_of_this_history(name: &MemberName, point: &RollbackPointFacts, cluster: Option<ClusterId>) -> String {
     let path = &point.path;
     if let Some(run) = &point.given_up {
-        return format!("{name}: {path} is of what run {run} gave up, when it went back to before that was taken");
+        return format!(
+            "{name}: {path} belongs to a history that run {run} abandoned by rolling back to an earlier point"
+        );
     }
     let id = |id: Option<ClusterId>| id.map(|id| id.to_string()).unwrap_or_default();
     format!(
-        "{name}: {path} is of cluster {}, and the cluster is {} now: it was restored since, and a member would not talk to \
-         the others",
+        "{name}: {path} belongs to cluster {}, but a restore has since changed the cluster ID to {}, so the other \
+         members would reject this one",
         id(point.cluster_id),
         id(cluster)
     )
 }
 
-/// The version below this one of which all members have a point; of several, the one that was taken last.
+/// Returns a version older than `below` for which all members have a point. If there are several, returns the one with
+/// the newest points.
 pub fn newest_version_below(survey: &Survey<'_>, below: &Version) -> Option<Version> {
     let versions: BTreeSet<&Version> = survey
         .members

@@ -1,4 +1,4 @@
-//! The steps that replace the data of a whole cluster and bring it up again, from the phase that the hosts are in.
+//! The steps that replace a whole cluster's data and start it again, from the phase recorded on the hosts.
 
 use crate::plan::model::{
     Action, BinaryChange, Gate, MemberAction, Moment, Operation, ReplaceAction, Replacement, ReplacementPhase, Role,
@@ -10,7 +10,7 @@ use crate::plan::survey::{Standing, Survey};
 use crate::spec::model::{Cluster, OnFailure};
 use crate::units::{MemberName, Sha256};
 
-/// All of it from the phase that the hosts are in.
+/// Returns the remaining steps for the replacement's current phase.
 pub fn steps(cluster: &Cluster, survey: &Survey<'_>, replacement: &Replacement) -> Vec<Step> {
     let mut steps = Numbered::default();
     if replacement.phase == ReplacementPhase::Replacing {
@@ -29,14 +29,14 @@ fn make_ready(survey: &Survey<'_>, replacement: &Replacement, steps: &mut Number
     push(
         steps,
         Action::Preflight { version: replacement.to.clone(), members: members.clone() },
-        "options that the old binary does not know are found before a member is stopped",
+        "finds options that the old binary does not recognize before any member is stopped",
         Undo::NothingToUndo,
         Vec::new(),
     );
     push(
         steps,
         Action::ReadyData { id: replacement.id.clone(), members: replacement.members.clone() },
-        "while the members run: the points themselves are not used up, and no time is lost on copies later",
+        "copying while the members are running keeps the points intact and shortens the downtime",
         Undo::NothingToUndo,
         Vec::new(),
     );
@@ -58,7 +58,7 @@ fn make_ready(survey: &Survey<'_>, replacement: &Replacement, steps: &mut Number
         push(
             steps,
             Action::Prepare { members: swapped },
-            "the kept binaries are checked and laid beside the new ones",
+            "the kept binaries are verified and staged next to the new ones",
             Undo::NothingToUndo,
             Vec::new(),
         );
@@ -70,7 +70,7 @@ fn replace(cluster: &Cluster, replacement: &Replacement, steps: &mut Numbered) {
     push(
         steps,
         Action::StopAll { members, timeout: cluster.rollout.stop_timeout },
-        "all or nothing: no member may keep data that has seen the newer version",
+        "all members are rolled back together, because none may keep data from the newer version",
         Undo::StopAgain,
         Vec::new(),
     );
@@ -85,7 +85,7 @@ fn replace(cluster: &Cluster, replacement: &Replacement, steps: &mut Numbered) {
                 to: replacement.to.clone(),
                 replacement: member.clone(),
             })),
-            "two renames and a swap: nothing is deleted",
+            "takes two renames and a binary swap, and deletes nothing",
             Undo::MoveBack,
             Vec::new(),
         );
@@ -95,22 +95,23 @@ fn replace(cluster: &Cluster, replacement: &Replacement, steps: &mut Numbered) {
 fn mark(replacement: &Replacement, phase: ReplacementPhase, steps: &mut Numbered) {
     let why = match phase {
         ReplacementPhase::Replacing => {
-            "whatever happens from here on, the next look knows what is under way: it is finished, or refused"
+            "if the run is interrupted after this, the next run detects the rollback and either finishes it or refuses"
         }
-        ReplacementPhase::Starting => "from here on members are started, and no longer replaced",
-        ReplacementPhase::Joining => "what the quorum has taken in since is not thrown away any more, whatever happens",
+        ReplacementPhase::Starting => "records that all data is replaced, so members only have to be started",
+        ReplacementPhase::Joining => "records that the quorum has served, so its writes are never discarded",
     };
     let action = Action::MarkReplacement(Box::new(Replacement { phase, ..replacement.clone() }));
     push(steps, action, why, Undo::NothingToUndo, Vec::new());
 }
 
-/// Members that are to be started: all, unless a run was cut off while it did.
+/// Adds the steps that start the members: all of them, except those that an interrupted run already started.
 fn start(cluster: &Cluster, survey: &Survey<'_>, replacement: &Replacement, steps: &mut Numbered) {
     let rollout = &cluster.rollout;
     let resumed = replacement.phase != ReplacementPhase::Replacing;
     let joins = replacement.phase == ReplacementPhase::Joining;
     let up = |name: &MemberName| resumed && has_process(survey, name);
-    // Once the first quorum has served, whoever runs may lead it: also one that was to be started later.
+    // Once the first quorum has served, any running member may be the leader, including one that was due to start
+    // later.
     let others_up = replacement.then.iter().filter(|name| joins && up(name));
     let mut serving: Vec<MemberName> = replacement.first.iter().chain(others_up).cloned().collect();
     let runs = |name: &MemberName| {
@@ -125,7 +126,8 @@ fn start(cluster: &Cluster, survey: &Survey<'_>, replacement: &Replacement, step
         push(
             steps,
             Action::StartTogether { members: down },
-            "exactly a quorum, and the longest log is in it: nobody else can win the election, so nothing of it is lost",
+            "exactly a quorum starts first and includes the longest log, so no other member can win the election and \
+             none of that log is lost",
             Undo::StopAgain,
             after,
         );
@@ -165,25 +167,25 @@ fn start(cluster: &Cluster, survey: &Survey<'_>, replacement: &Replacement, step
             settings: None,
         };
         let takes = estimate::member(&action.operations, &after);
-        let why = "its log is shorter: it takes what the others have, and could not have led them".to_owned();
+        let why = "its log is shorter, so it starts too late to be elected and catches up from the others".to_owned();
         steps.push(Action::Member(action), why, (Vec::new(), after), Undo::StopAgain, takes);
     }
 }
 
-/// Of what was begun and is given up.
+/// Returns the steps that cancel a replacement.
 pub fn give_up(replacement: &Replacement) -> Vec<Step> {
     let mut steps = Numbered::default();
     push(
         &mut steps,
         Action::EndReplacement { gives_up: replacement.id.clone(), members: replacement.members.clone() },
-        "no data was replaced: without the notes all members are what they were",
+        "no data was replaced, so removing the marker files leaves all members as they were",
         Undo::NothingToUndo,
         Vec::new(),
     );
     steps.list
 }
 
-/// Whether its process is there, whether it answers or not.
+/// Returns whether the member has a process, whether or not it responds.
 pub fn has_process(survey: &Survey<'_>, name: &MemberName) -> bool {
     let member = survey.member(name);
     member.is_some_and(|member| matches!(member.standing, Standing::Serving { .. } | Standing::Silent { .. }))
@@ -211,14 +213,14 @@ fn end(cluster: &Cluster, survey: &Survey<'_>, replacement: &Replacement, steps:
     push(
         steps,
         Action::Finish { version: replacement.to.clone(), minor },
-        "all members serve, and the cluster version is the old one again",
+        "all members must be serving at the old cluster version",
         Undo::NothingToUndo,
         after,
     );
     let size = survey.serving().filter_map(|(_, etcd)| etcd.db_size).max().unwrap_or_default();
     steps.push(
         Action::CompareData { moment: Moment::AtTheEnd },
-        "the proof that the order was right: all members hold the same data".to_owned(),
+        "confirms that the start order was correct: all members must hold the same data".to_owned(),
         (well, Vec::new()),
         Undo::NothingToUndo,
         estimate::read(size),
@@ -226,7 +228,7 @@ fn end(cluster: &Cluster, survey: &Survey<'_>, replacement: &Replacement, steps:
     push(
         steps,
         Action::EndReplacement { gives_up: None, members: replacement.members.clone() },
-        "all is done: other commands may work on the cluster again",
+        "the rollback is complete, so other commands are allowed again",
         Undo::NothingToUndo,
         Vec::new(),
     );

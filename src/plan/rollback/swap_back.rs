@@ -1,5 +1,5 @@
-//! Swap back: while the cluster version has not moved, the kept binaries take the place of the new ones, one member at a
-//! time, with the same gates as on the way up. Nothing is lost.
+//! Rolls back before the cluster version has advanced. The kept binaries replace the new ones one member at a time,
+//! with the same gates as an upgrade. No data is lost.
 
 use std::collections::BTreeMap;
 
@@ -24,17 +24,17 @@ use crate::plan::survey::{Standing, Survey, Surveyed};
 use crate::spec::model::{OnFailure, Toggle};
 use crate::units::Version;
 
-/// A member that is put back, and what with.
+/// A member to roll back, and how.
 struct Change<'a> {
     member: Surveyed<'a>,
     binary: BinaryChange,
-    /// What its files were with that binary, where an upgrade has changed them.
+    /// The edits that revert the upgrade's changes to its settings files, if any.
     settings: Option<SettingsChange>,
-    /// None was kept: this one is put on its host first.
+    /// The release to stage first, if the old binary was not kept.
     release: Option<&'a ReleasePin>,
-    /// It does not serve as it should: it goes first, for no other step begins before all are well.
+    /// The member is down or unhealthy. It goes first, because the other steps wait until all members are healthy.
     sick: bool,
-    /// Its data cannot go back with it: it leaves the cluster, and joins again.
+    /// Set if the old binary cannot read the member's data, so that it must leave the cluster and rejoin.
     readd: Option<Box<Replacement>>,
 }
 
@@ -111,8 +111,8 @@ fn is_sick(member: &Surveyed<'_>) -> bool {
 
 fn check(from: &RollbackInput<'_>, survey: &Survey<'_>, way: &Way, changes: &[Change<'_>], findings: &mut Findings) {
     health::check(from.input.cluster, survey, from.input.knowledge, findings);
-    // What is wrong with a member that is put back is what its rollback is for; and with the first of those that are down
-    // back, there may be a quorum again.
+    // A failing member is no reason to refuse its own rollback. Rolling back the first such member may also restore
+    // quorum.
     let with_one_more = survey.serving_voters().count().saturating_add(1);
     let first_makes_quorum = changes.iter().any(|change| change.sick) && with_one_more >= survey.quorum();
     let mends = |refusal: &Refusal| match refusal.plan_rule() {
@@ -124,12 +124,12 @@ fn check(from: &RollbackInput<'_>, survey: &Survey<'_>, way: &Way, changes: &[Ch
     };
     findings.refusals.retain(|refusal| !mends(refusal));
     if survey.leader().is_none() {
-        // What is said of a start of all that are down, on whatever binary they have, is not what is done here.
+        // Drop the health check's note about starting all stopped members as they are, which this plan does not do.
         findings.checks.retain(|check| !check.is(PlanRule::OneLeader));
         if first_makes_quorum {
             findings.later(
                 PlanRule::OneLeader,
-                "no quorum and no leader now: the first member that is put back brings both",
+                "there is no quorum or leader now; rolling back the first member restores both",
             );
         } else if findings.refusals.iter().all(|refusal| !refusal.is(PlanRule::OneLeader)) {
             refuse_leaderless(survey, findings);
@@ -145,16 +145,16 @@ fn refuse_leaderless(survey: &Survey<'_>, findings: &mut Findings) {
         None,
         Words {
             seen: format!(
-                "{} of {} voters serve; a quorum is {}",
+                "{} of {} voters are up; quorum is {}",
                 survey.serving_voters().count(),
                 survey.voters(),
                 survey.quorum()
             ),
-            must: "there is a quorum as soon as one member is put back: they are put back one by one".to_owned(),
-            fix:
-                "start a member that is down on the old binary, or put one back by hand: the kept binary at its path, \
-                  then start it"
-                    .to_owned(),
+            must: "rolling back one member must be enough for a quorum, because members are rolled back one at a time"
+                .to_owned(),
+            fix: "start a stopped member that has the old binary, or roll one back by hand: copy the kept binary to \
+                 its path and start it"
+                .to_owned(),
         },
         None,
     );
@@ -162,7 +162,7 @@ fn refuse_leaderless(survey: &Survey<'_>, findings: &mut Findings) {
 
 fn steps(from: &Ingredients<'_>, mut changes: Vec<Change<'_>>, to: &Version) -> Vec<Step> {
     let leader = from.survey.leader();
-    // Who is down needs nobody's quorum, and may bring it to one that runs and has none.
+    // Stopped members go first: they need no quorum, and may restore it for the running ones.
     let is_down = |change: &Change<'_>| matches!(change.member.standing, Standing::Stopped { .. });
     changes.sort_by_key(|change| match (change.sick, leader == Some(&change.member.view.name)) {
         (true, _) if is_down(change) => 0,
@@ -177,7 +177,8 @@ fn steps(from: &Ingredients<'_>, mut changes: Vec<Change<'_>>, to: &Version) -> 
     if !members.is_empty() {
         steps.push(
             Action::Preflight { version: to.clone(), members: members.clone() },
-            "options that were set since, and that the old binary does not know, are found before a member is stopped"
+            "finds options added since the upgrade that the old binary does not recognize, before any member is \
+             stopped"
                 .to_owned(),
             (Vec::new(), Vec::new()),
             Undo::NothingToUndo,
@@ -188,7 +189,8 @@ fn steps(from: &Ingredients<'_>, mut changes: Vec<Change<'_>>, to: &Version) -> 
         if !swapped.is_empty() {
             steps.push(
                 Action::Prepare { members: swapped },
-                "the kept binary is checked and laid beside the new one: while a member is down, its swap is one rename"
+                "the kept binary is verified and staged next to the new one, so the swap is a single rename while \
+                 the member is down"
                     .to_owned(),
                 (Vec::new(), Vec::new()),
                 Undo::NothingToUndo,
@@ -203,15 +205,15 @@ fn steps(from: &Ingredients<'_>, mut changes: Vec<Change<'_>>, to: &Version) -> 
         member_step(from, change, to, (&well, after), &mut steps);
     }
     let why = if changes.iter().any(|change| change.readd.is_some()) {
-        "all members serve, the list of members is the declared one, and the cluster version is as it was"
+        "all members must be serving, with the declared member list and an unchanged cluster version"
     } else {
-        "all members serve, the list of members is as it was, and the cluster version too"
+        "all members must be serving, with an unchanged member list and cluster version"
     };
     upgrade::finish_at(from, to, (why, well.clone()), &mut steps);
     let size = from.survey.serving().filter_map(|(_, etcd)| etcd.db_size).max().unwrap_or_default();
     steps.push(
         Action::CompareData { moment: Moment::AtTheEnd },
-        "all members hold the same data".to_owned(),
+        "all members must hold the same data".to_owned(),
         (well, Vec::new()),
         Undo::NothingToUndo,
         estimate::read(size),
@@ -219,14 +221,14 @@ fn steps(from: &Ingredients<'_>, mut changes: Vec<Change<'_>>, to: &Version) -> 
     steps.list
 }
 
-/// As [`all_well`], where members get new ids on the way: the list is the declared one by its names.
+/// Like [`all_well`], but compares the member list by name, because re-added members get new IDs.
 pub fn declared_well(from: &Ingredients<'_>) -> Vec<Gate> {
     let within = from.cluster.rollout.gate_timeout;
     let names = from.cluster.members.iter().map(|member| member.name.clone()).collect();
     vec![Gate::AllHealthy { within }, Gate::OneLeader { within }, Gate::DeclaredMembers { names, within }]
 }
 
-/// Down, on the binary that they had before: they only have to be started.
+/// Adds steps for stopped members that already have the old binary and only have to be started.
 fn start_those_on_the_old_binary(from: &Ingredients<'_>, to: &Version, steps: &mut Numbered) {
     for member in &from.survey.members {
         let (Standing::Stopped { facts }, true) = (member.standing, is_on(member, to)) else { continue };
@@ -252,12 +254,12 @@ fn start_those_on_the_old_binary(from: &Ingredients<'_>, to: &Version, steps: &m
         };
         let after = served_gates(from, &name, to, sha256);
         let takes = estimate::member(&action.operations, &after);
-        let why = format!("{name} is down, on {to} already: it only has to be started");
+        let why = format!("{name} is down and already on {to}, so it only has to be started");
         steps.push(Action::Member(action), why, (Vec::new(), after), Undo::StopAgain, takes);
     }
 }
 
-/// Where somebody has upgraded members by hand, nothing was kept for the way back.
+/// Stages the old release on hosts that did not keep its binary, as after a manual upgrade.
 fn stage(from: &Ingredients<'_>, changes: &[Change<'_>], to: &Version, steps: &mut Numbered) {
     let without: Vec<_> = changes.iter().filter(|change| change.release.is_some()).collect();
     if without.is_empty() {
@@ -270,7 +272,9 @@ fn stage(from: &Ingredients<'_>, changes: &[Change<'_>], to: &Version, steps: &m
         folder: from.cluster.runtime.store(),
         programs: vec!["etcd".to_owned()],
     };
-    let why = format!("no etcd {to} was kept there: its release is on the hosts, checked, before anything is stopped");
+    let why = format!(
+        "etcd {to} was not kept on these hosts, so its release is staged and verified before any member is stopped"
+    );
     steps.push(action, why, (Vec::new(), Vec::new()), Undo::NothingToUndo, estimate::transfer(size));
 }
 
@@ -278,7 +282,8 @@ fn swaps(change: &Change<'_>) -> bool {
     change.member.facts().is_some_and(|facts| facts.binary.sha256 != Some(change.binary.new_sha256))
 }
 
-/// `well`: what holds of the whole cluster before it, and after it, once nobody is left who does not serve.
+/// Adds the step that rolls back one member. The pair of gate lists holds the cluster-wide gates before and after the
+/// step; the second is empty while other members are still unhealthy.
 fn member_step(
     from: &Ingredients<'_>,
     change: &Change<'_>,
@@ -301,7 +306,7 @@ fn member_step(
         before.push(Gate::QuorumWithout { member: name.clone(), within: rollout.gate_timeout });
     }
     if !change.sick {
-        // Should it have moved meanwhile, the old binary would not come up any more.
+        // If the cluster version has advanced in the meantime, the old binary would not start.
         before.push(Gate::ClusterVersion { minor: to.minor(), within: rollout.gate_timeout });
     }
     let mut after = served_gates(from, &name, to, change.binary.new_sha256);
@@ -313,10 +318,12 @@ fn member_step(
         }
     }
     let why = match (change.sick, role) {
-        (true, Role::Down) => format!("{name} is down: it goes first, for no other step begins before all are well"),
-        (true, _) => format!("{name} is not well on {runs}: it goes first"),
-        (false, Role::Leader) => "the leader goes last: one change of leadership, not several".to_owned(),
-        (false, _) => "a follower: stopping it costs no election".to_owned(),
+        (true, Role::Down) => {
+            format!("{name} is down, so it goes first: the other steps wait until all members are healthy")
+        }
+        (true, _) => format!("{name} is unhealthy on {runs}, so it goes first"),
+        (false, Role::Leader) => "the leader goes last, so leadership changes only once".to_owned(),
+        (false, _) => "stopping a follower does not cause an election".to_owned(),
     };
     let drain = clients::drain_time(from.survey, from.knowledge, &runs);
     let takes = estimate::member_with_drain(&operations, &after, drain);
@@ -327,7 +334,7 @@ fn member_step(
         to: to.clone(),
         binary: change.binary.clone(),
         operations,
-        // It served with the newer binary before, unless it was sick: back to that one then.
+        // If the step fails, a member that was healthy on the newer binary can return to it.
         on_failure: if change.sick { OnFailure::Halt } else { rollout.on_failure },
         readd: change.readd.clone(),
         settings: change.settings.clone(),
@@ -343,7 +350,7 @@ fn operations(from: &Ingredients<'_>, change: &Change<'_>, role: Role, runs: &Ve
     if role != Role::Down {
         operations.push(Operation::HandOver { how: hand_over(&features) });
     }
-    // A process that runs and does not answer is stopped as well.
+    // A running process that does not respond must be stopped too.
     if role != Role::Down || matches!(change.member.standing, Standing::Silent { .. }) {
         operations.push(Operation::Stop { timeout: rollout.stop_timeout });
     }
@@ -351,8 +358,8 @@ fn operations(from: &Ingredients<'_>, change: &Change<'_>, role: Role, runs: &Ve
         operations.extend(readd::operations(change.settings.as_ref(), rollout.ready_timeout));
         return operations;
     }
-    // The other way round than on the way up: what is cut off between the two is, again, the newer binary with the older
-    // settings.
+    // The reverse of the upgrade order, so that an interruption between the two again leaves the newer binary with the
+    // older settings.
     operations.extend(change.settings.as_ref().map(|_| Operation::RewriteSettings));
     if swaps(change) {
         operations.push(Operation::SwapBinary);

@@ -1,8 +1,9 @@
-//! Whole: all members go back to their rollback points, together. The one safe order: all stopped; a note beside every data
-//! directory; all data moved aside and all copies put in place; then exactly a quorum that holds the longest log, together,
-//! until it serves; then the others, one by one. Started in any other way, members may differ without a word.
+//! Rolls all members back to their rollback points together. Only one order is safe: stop all members, write a marker
+//! file next to every data directory, and replace all data with the copies. Then start exactly a quorum that includes
+//! the longest log, wait until it serves, and start the others one at a time. Any other order can silently leave
+//! members with different data.
 //!
-//! What an interrupted run left is finished from the note alone.
+//! An interrupted run is finished from the marker file alone.
 
 use std::collections::BTreeMap;
 
@@ -22,7 +23,7 @@ use crate::plan::steps::settings;
 use crate::plan::survey::{Survey, Surveyed};
 use crate::units::{MemberName, Version};
 
-/// From the points that are there.
+/// Plans a new rollback from the existing rollback points.
 pub fn begin(
     from: &RollbackInput<'_>,
     survey: &Survey<'_>,
@@ -56,7 +57,7 @@ pub fn begin(
         bump_revision: None,
         first: names.iter().take(quorum).cloned().collect(),
         then: names.iter().skip(quorum).cloned().collect(),
-        // The copies hold it as it was: who was added since, or was given another URL, is not in it as it is now.
+        // The copies contain the old member list, which may differ from the current one in its members or their URLs.
         member_list: Vec::new(),
         members,
     };
@@ -66,14 +67,14 @@ pub fn begin(
     Ok(Rollback::Plan(Box::new(plan)))
 }
 
-/// What an interrupted run began.
+/// Plans the rest of an interrupted rollback.
 pub fn finish(from: &RollbackInput<'_>, survey: &Survey<'_>, note: &Replacement) -> Result<Rollback, Vec<Refusal>> {
     let mut findings = Findings::default();
     for member in &survey.members {
         fits(member, note, &mut findings);
     }
     if note.members.len() != survey.members.len() {
-        replacing::refuse_wrong(&["the note speaks of other members than the spec declares".to_owned()], &mut findings);
+        replacing::refuse_wrong(&["the marker file lists different members than the spec".to_owned()], &mut findings);
     }
     anew::disks_still_there(survey, note, &mut findings);
     if let Some(asked) = from.asked.to.as_ref().filter(|asked| **asked != note.to) {
@@ -101,35 +102,41 @@ pub fn finish(from: &RollbackInput<'_>, survey: &Survey<'_>, note: &Replacement)
         PlanRule::ReplacementUnderWay,
         None,
         format!(
-            "run {} was cut off while the data of all members was being replaced: this finishes it, to {}",
+            "run {} was interrupted while replacing the data of all members; this plan finishes the rollback to {}",
             note.id.as_deref().unwrap_or("?"),
             note.to
         ),
         None,
     );
     if serves {
-        findings.warn(PlanRule::WritesLost, None, format!("{}: that is lost", taken_in(survey, note)), None);
+        findings.warn(
+            PlanRule::WritesLost,
+            None,
+            format!("{}; those writes will be lost", taken_in(survey, note)),
+            None,
+        );
     }
     let note = &Replacement { phase, ..note.clone() };
     let steps = steps(from.input.cluster, survey, note);
     let clients = vec![match serves {
-        true => "no service from the stop of all members until the first quorum is up".to_owned(),
-        false => "no service until the last steps: members are down, or are not all back yet".to_owned(),
+        true => "the cluster is unavailable from when all members are stopped until the first quorum is up".to_owned(),
+        false => "the cluster is unavailable until the last steps, because members are down or not all rolled back yet"
+            .to_owned(),
     }];
     Ok(Rollback::Plan(Box::new(assemble(from, survey, (&note.from, &note.to), findings, steps, clients))))
 }
 
-/// What members that were started meanwhile hold, that their rollback points do not.
+/// Describes the writes that members may have accepted since the interruption, which the rollback points lack.
 fn taken_in(survey: &Survey<'_>, note: &Replacement) -> String {
     let run = note.id.as_deref().unwrap_or("?");
     let newest = survey.serving().filter_map(|(_, etcd)| etcd.raft_index).max();
     let at = newest.map_or_else(String::new, |index| format!(", up to raft index {index}"));
-    format!("members were started after run {run} was cut off, and may have taken in writes since{at}")
+    format!("members were started after run {run} was interrupted, and may have accepted writes since{at}")
 }
 
 fn refuse_to_lose(survey: &Survey<'_>, note: &Replacement, findings: &mut Findings) {
     let cancel = if why_touched(survey, note).is_none() {
-        ". Or keep it: `quorate rollback -cancel` gives the rollback up, for no data was replaced yet"
+        ". To keep those writes, cancel the rollback with `quorate rollback -cancel`; no data has been replaced yet"
     } else {
         ""
     };
@@ -138,10 +145,10 @@ fn refuse_to_lose(survey: &Survey<'_>, note: &Replacement, findings: &mut Findin
         None,
         Words {
             seen: taken_in(survey, note),
-            must: "what was acknowledged is given up only by somebody who says so".to_owned(),
+            must: "acknowledged writes are discarded only at your explicit request".to_owned(),
             fix: format!(
-                "`quorate rollback -points` finishes the rollback to {}: what was written since is lost, and stays in the data \
-                 that is moved aside{cancel}",
+                "run `quorate rollback -points` to finish the rollback to {}. The later writes are lost, but remain \
+                 in the data that is moved aside{cancel}",
                 note.to
             ),
         },
@@ -149,7 +156,7 @@ fn refuse_to_lose(survey: &Survey<'_>, note: &Replacement, findings: &mut Findin
     );
 }
 
-/// Gives up what was begun: the notes go, and the copies that were laid ready.
+/// Plans the cancellation of a replacement, which removes the marker files and the staged copies.
 pub fn cancel(
     from: &RollbackInput<'_>,
     survey: &Survey<'_>,
@@ -162,25 +169,26 @@ pub fn cancel(
             None,
             Words {
                 seen,
-                must: "what replaces the data of all members is given up only while all are seen to have the data that they had"
+                must: "a replacement can be canceled only if every member is confirmed to still have its original data"
                     .to_owned(),
-                fix: format!("`{}` finishes it", note.command()),
+                fix: format!("finish it with `{}`", note.command()),
             },
             None,
         );
         return Err(findings.refusals);
     }
     if survey.stopped().next().is_some() {
-        let text = "members are down, and stay so: `quorate apply` starts them afterwards";
+        let text = "some members are down and stay down; start them afterward with `quorate apply`";
         findings.warn(PlanRule::MembersDown, None, text, None);
     }
     let steps = give_up(note);
-    let clients = vec!["nothing: no member is stopped".to_owned()];
+    let clients = vec!["no impact: no member is stopped".to_owned()];
     Ok(Rollback::Plan(Box::new(assemble(from, survey, (&note.from, &note.from), findings, steps, clients))))
 }
 
-/// Before the first quorum has served nobody else may run: with a member of it, one that its host has started by itself
-/// could elect somebody who lacks what the longest log has. Then all are stopped again, and who has run gets a fresh copy.
+/// Returns the phase to resume from. No other member may run before the first quorum has served: if its host starts
+/// one, it could help elect a leader that lacks entries of the longest log. In that case all members are stopped again,
+/// and each that has run gets a fresh copy.
 fn phase_to_go_on_from(survey: &Survey<'_>, note: &Replacement) -> ReplacementPhase {
     let too_early = note.then.iter().any(|name| has_run_since(survey, name));
     match note.phase {
@@ -189,17 +197,20 @@ fn phase_to_go_on_from(survey: &Survey<'_>, note: &Replacement) -> ReplacementPh
     }
 }
 
-/// A note came from a host: its paths are only used where they are those that were seen.
+/// Checks a marker against the member. It comes from a host, so its paths are used only if they match the observed
+/// ones.
 fn fits(member: &Surveyed<'_>, note: &Replacement, findings: &mut Findings) {
     let (name, Some(facts)) = (&member.view.name, member.facts()) else {
-        let why = member.view.host.why().unwrap_or("nothing of the member was found");
+        let why = member.view.host.why().unwrap_or("the member was not found on its host");
         findings.refuse(
             PlanRule::HostReachable,
             Some(member.view),
             Words {
                 seen: why.to_owned(),
-                must: "every host can be looked at: the data of all members is replaced together".to_owned(),
-                fix: "make the host reachable by `ssh` as the spec says, then run it again".to_owned(),
+                must: "every host must be reachable, because the data of all members is replaced together".to_owned(),
+                fix: "make the host reachable over `ssh` with the spec's connection settings, then run this command \
+                     again"
+                    .to_owned(),
             }
             .with_hints(&member.view.failure.hints),
             None,
@@ -207,7 +218,7 @@ fn fits(member: &Surveyed<'_>, note: &Replacement, findings: &mut Findings) {
         return;
     };
     let Some(planned) = note.members.get(name) else {
-        replacing::refuse_wrong(&[format!("the note does not speak of {name}")], findings);
+        replacing::refuse_wrong(&[format!("the marker file does not list {name}")], findings);
         return;
     };
     let data = &facts.data_dir;
@@ -216,21 +227,21 @@ fn fits(member: &Surveyed<'_>, note: &Replacement, findings: &mut Findings) {
     };
     let mut wrong = |what: &str| replacing::refuse_wrong(&[format!("{name}: {what}")], findings);
     if planned.data_dir != data.path || planned.wal_dir.as_ref() != data.outer_wal_dir() {
-        wrong("the note speaks of another data directory than the one that is configured");
+        wrong("the data directory in the marker file differs from the configured one");
     }
     let is_known = |path: &String| data.rollback_points.iter().any(|point| point.path == *path);
     if !planned.given_up.iter().all(is_known) {
-        wrong("the note speaks of other rollback points than those that are there");
+        wrong("the marker file lists rollback points that do not exist");
     }
     if note.phase != ReplacementPhase::Joining && !planned.copy_of.as_ref().is_some_and(is_point) {
-        wrong("the rollback point that the note speaks of is not there");
+        wrong("the rollback point named in the marker file does not exist");
     }
     let known = |path: &String| facts.files.iter().any(|file| file.path == *path);
     if planned.settings.iter().flat_map(|change| &change.files).any(|edit| !known(&edit.path)) {
-        wrong("the note speaks of another file than those that set its options");
+        wrong("the marker file names a file that is not one of the member's settings files");
     }
     if planned.binary.as_ref().is_some_and(|binary| binary.path != facts.binary.path) {
-        wrong("the note speaks of another binary than the one that is configured");
+        wrong("the binary path in the marker file differs from the configured one");
     }
 }
 
@@ -239,9 +250,9 @@ fn refuse_other_target(asked: &Version, note: &Replacement, findings: &mut Findi
         PlanRule::RollbackTarget,
         None,
         Words {
-            seen: format!("-to {asked}; a rollback to {} is under way", note.to),
-            must: "what was begun is finished first".to_owned(),
-            fix: "`quorate rollback`, without -to".to_owned(),
+            seen: format!("-to {asked} was given, but a rollback to {} is in progress", note.to),
+            must: "the rollback in progress must be finished first".to_owned(),
+            fix: "run `quorate rollback` without -to".to_owned(),
         },
         None,
     );
@@ -254,15 +265,15 @@ fn refuse_points(to: &Version, why: &[String], findings: &mut Findings) {
         Words {
             seen: why.join("; "),
             must: format!(
-                "every member has a rollback point of {to}: no member may keep data that has seen the newer version"
+                "every member must have a rollback point for {to}, because none may keep data from the newer version"
             ),
-            fix: format!("restore a backup instead: declare version = \"{to}\", then `quorate restore BACKUP`"),
+            fix: format!("restore a backup instead: declare version = \"{to}\", then run `quorate restore BACKUP`"),
         },
         None,
     );
 }
 
-/// Units, certificates, what would be started: the same as before any stop.
+/// Runs the host checks that precede any stop: units, certificates and the next start.
 fn hosts_ready(from: &RollbackInput<'_>, survey: &Survey<'_>, findings: &mut Findings) {
     let cluster = from.input.cluster;
     let left = survey.members.iter().map(|member| member.view.name.clone()).collect();
@@ -310,15 +321,15 @@ fn replacements(
 
 fn warn_of_loss(set: &PointSet, ground: &Ground, findings: &mut Findings) {
     let entries = match set.lost {
-        Some(entries) => format!("up to {entries} entries of the raft log"),
-        None => "how many is not known".to_owned(),
+        Some(entries) => format!("up to {entries} raft log entries"),
+        None => "an unknown number of entries".to_owned(),
     };
     findings.warn(
         PlanRule::WritesLost,
         None,
         format!(
-            "every write since the newest rollback point ({}) is lost: {entries}. What is lost stays on each host, in the \
-             data directory that is moved aside; no {} can read it",
+            "every write since the newest rollback point ({}) is lost: {entries}. The lost data stays on each host \
+             in the data directory that is moved aside, but etcd {} cannot read it",
             set.taken_last(),
             set.version
         ),
@@ -328,21 +339,23 @@ fn warn_of_loss(set: &PointSet, ground: &Ground, findings: &mut Findings) {
         findings.warn(
             PlanRule::RollbackPoints,
             None,
-            format!("the rollback points are of {} runs: {}", set.runs().len(), set.runs().join(", ")),
+            format!("the rollback points come from {} runs: {}", set.runs().len(), set.runs().join(", ")),
             None,
         );
     }
     if !ground.all_serve {
-        findings.warn(PlanRule::MembersDown, None, format!("not all members answer: {}", ground.each), None);
+        findings.warn(PlanRule::MembersDown, None, format!("not all members respond: {}", ground.each), None);
     }
 }
 
 fn clients(set: &PointSet) -> Vec<String> {
     vec![
-        "no service from the stop of all members until the first quorum is up: about 5 s for a small cluster"
+        "the cluster is unavailable from when all members are stopped until the first quorum is up: about 5 s for a \
+         small cluster"
             .to_owned(),
-        format!("writes since {} are gone, also acknowledged ones", set.taken_last()),
-        "revisions and indexes go back and are used again: whoever keeps one (watches, caches) has to read anew"
+        format!("writes since {} are lost, including acknowledged ones", set.taken_last()),
+        "revisions and indexes decrease and are reused, so clients that track them (watches, caches) must read \
+         everything again"
             .to_owned(),
     ]
 }

@@ -5,84 +5,93 @@ use crate::units::Rule;
 
 pub(super) const ALL_HEALTHY: Rule = gate(
     "all-healthy",
-    "All members answer, say that they are healthy, and no alarm is raised.",
-    "With one unhealthy, stopping another may take quorum away.",
-    "See the log of the member that is named, or the alarm (`etcdctl alarm list`). `quorate apply` goes on once all are well.",
+    "Waits until all members respond and report healthy, and no alarm is active.",
+    "If one member is unhealthy, stopping another may lose quorum.",
+    "Check the log of the member named in the error, or the alarms (`etcdctl alarm list`). Once all members are \
+     healthy, continue with `quorate apply`.",
 );
 
 pub(super) const ALL_SERVE: Rule = gate(
     "all-serve",
-    "All restored members answer and say that they are healthy; the alarm that space has run out may be raised.",
-    "A backup of a full cluster holds that alarm: its restore is complete all the same, and only then can space be made.",
-    "See the log of the member that is named; then run `quorate restore` again, which goes on.",
+    "Waits until all restored members respond and report healthy. A NOSPACE alarm is allowed.",
+    "A backup of a full cluster contains that alarm. The restore is still complete, and space can only be freed \
+     afterward.",
+    "Check the log of the member named in the error, then continue with `quorate restore`.",
 );
 
 pub(super) const MEMBER_LIST: Rule = gate(
     "member-list",
-    "Every member lists the members that the plan was made for.",
-    "Membership that changes in the middle of an upgrade changes what quorum is.",
-    "Find out who adds or removes members, and let them wait. `quorate apply` plans anew from what is there.",
+    "Waits until every member reports the member list that the plan was made for.",
+    "A membership change during an upgrade changes the quorum.",
+    "Find out who is adding or removing members, and have them wait. `quorate apply` plans again from the current \
+     state.",
 );
 
 pub(super) const QUORUM_WITHOUT: Rule = gate(
     "quorum-without",
-    "Without the member that is stopped next, healthy and caught-up members hold quorum.",
-    "A voter that is far behind counts for nothing when it is needed.",
-    "Bring the member that is named to health, or wait until it has caught up; then `quorate apply`.",
+    "Waits until enough healthy, caught-up members remain for a quorum without the member that is stopped next.",
+    "A voter that is far behind cannot help commit writes when it is needed.",
+    "Fix the member named in the error, or wait for it to catch up, then run `quorate apply`.",
 );
 
 pub(super) const RUNS_VERSION: Rule = gate(
     "runs-version",
-    "The member's process is of the new binary, by its digest, and answers its version.",
-    "A unit that starts something else, or an old process, is found at once.",
-    "See what the unit starts, and the last lines of the member's log.",
+    "Waits until the member runs the new binary, identified by its digest, and reports the new version.",
+    "This immediately detects a leftover old process, or a unit that starts a different binary.",
+    "Check which binary the unit starts, and the last lines of the member's log.",
 );
 
 pub(super) const CAUGHT_UP: Rule = gate(
     "caught-up",
-    "The member's raft index is near the leader's.",
-    "One that lags is no spare for the next stop. One that serves and never catches up ends the run; it is not stopped again.",
-    "Look at the disk and the network of the member that is named; then `quorate apply`. gate_timeout in the `rollout` block gives it longer.",
+    "Waits until the member's raft index is close to the leader's.",
+    "A lagging member cannot cover for the next one that stops. If it is serving but never catches up, the run fails \
+     without stopping it again.",
+    "Check the disk and network of the member named in the error, then run `quorate apply`. To allow more time, \
+     raise gate_timeout in the `rollout` block.",
 );
 
 pub(super) const CLUSTER_VERSION: Rule = gate(
     "cluster-version",
-    "Every member tells the new cluster version.",
-    "The upgrade counts when it has moved everywhere; an older binary refuses to start from then on.",
-    "See that every member in the list runs and answers: one that is down keeps the version from moving. Then `quorate apply`.",
+    "Waits until every member reports the new cluster version.",
+    "The upgrade is complete once the cluster version has advanced on all members. After that an older binary \
+     refuses to start.",
+    "Check that every listed member is running and responding, because a stopped member blocks the cluster version. \
+     Then run `quorate apply`.",
 );
 
 pub(super) const STORAGE_READABLE: Rule = gate(
     "storage-readable",
-    "Every member has brought its storage to the version that it goes down to.",
-    "Each does so by itself once the cluster version has moved. An older binary refuses to read newer storage.",
-    "Wait, and run `quorate apply` again. Where one stays behind, its log says why.",
+    "Waits until every member has migrated its storage to the downgrade's target version.",
+    "Each member migrates its storage once the cluster version has changed. An older binary refuses to read newer \
+     storage.",
+    "Wait, then run `quorate apply` again. If a member does not migrate, check its log.",
 );
 
 pub(super) const SERVING: Rule = gate(
     "serving",
-    "The members that were started serve, and see a leader among themselves.",
-    "Of a cluster that is started in an order, others are still down.",
-    "See the logs of these members; then run the same command again, which goes on.",
+    "Waits until the members started so far are serving and one of them is the leader.",
+    "When members are started in sequence, the later ones are still down.",
+    "Check the logs of those members, then run the same command again to continue.",
 );
 
 pub(super) const DECLARED_MEMBERS: Rule = gate(
     "declared-members",
-    "Every member lists exactly the declared names.",
-    "A created or restored cluster is the one that was declared.",
-    "See which name is too much or missing, and whether the spec is of this cluster.",
+    "Waits until every member lists exactly the declared member names.",
+    "This confirms that the created or restored cluster is the declared one.",
+    "Check which name is extra or missing, and that the spec describes this cluster.",
 );
 
 pub(super) const SOAK: Rule = gate(
     "soak",
-    "All gates hold without a break for so long.",
-    "Some members die seconds after their start.",
-    "Nothing: soak in the `rollout` block says how long. Where a member dies meanwhile, its log says why.",
+    "Waits until all gates have passed continuously for the soak time.",
+    "Some members crash a few seconds after they start.",
+    "No action is needed. Set the duration with soak in the `rollout` block. If a member crashes during the soak, \
+     check its log.",
 );
 
 pub(super) const V2_SETTLE: Rule = gate(
     "v2-settle",
-    "The wait that the upgrade guides ask for where there is much v2 data.",
-    "More than 50 MB of v2 data is sent and applied slowly: the guides say two minutes a member.",
-    "Nothing: v2_settle in the `rollout` block says how long.",
+    "Waits as the upgrade guides recommend for clusters with a lot of v2 data.",
+    "More than 50 MB of v2 data is slow to send and apply, so the guides recommend two minutes per member.",
+    "No action is needed. Set the duration with v2_settle in the `rollout` block.",
 );

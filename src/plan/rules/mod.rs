@@ -1,5 +1,5 @@
-//! Rules: what the planner holds a cluster against, and what a run waits for, each under a name that stays, in words for a
-//! person. Facts of etcd are in `modules/etcd`; these are quorate's own.
+//! Descriptions of quorate's built-in checks and gates, each under a stable rule name. Facts about etcd itself are in
+//! `modules/etcd`.
 
 mod gates;
 mod hosts;
@@ -12,7 +12,7 @@ use crate::knowledge::Fact;
 use crate::plan::model::{Check, Note, Refusal};
 use crate::units::{Rule, RuleKind};
 
-/// The rule of this name.
+/// Returns the rule called `name`.
 #[must_use]
 pub fn find(name: &str) -> Option<&'static Rule> {
     RULES.iter().find(|rule| rule.name == name)
@@ -48,7 +48,7 @@ macro_rules! plan_rules {
             }
         }
 
-        /// All of them: the checks by name, then the gates.
+        /// All rules: the checks by name, then the gates.
         pub const RULES: &[Rule] = &[$($rule,)+];
     };
 }
@@ -255,7 +255,7 @@ mod tests {
         for &rule in PlanRule::ALL {
             assert_eq!(PlanRule::from_name(rule.name()), Some(rule));
             let fact = KNOWLEDGE.explain(rule.name()).filter(|fact| fact.kind != FactKind::Option);
-            assert!(fact.is_none(), "{} is a fact as well", rule.name());
+            assert!(fact.is_none(), "{} is also the name of a fact", rule.name());
         }
     }
 
@@ -266,7 +266,7 @@ mod tests {
         }
     }
 
-    /// The names under which gates stand in plans and journals.
+    /// Covers the gate names as they appear in plans and journals.
     #[test]
     fn every_gate_is_explained() {
         use crate::observe::inventory::ListedMembers;

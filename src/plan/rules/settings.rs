@@ -5,107 +5,112 @@ use crate::units::Rule;
 
 pub(super) const CERTIFICATE_READABLE: Rule = check(
     "certificate-readable",
-    "The account that a member runs as can read the certificates and keys that it uses, and they fit each other.",
-    "A member reads them when it starts: one that runs now would not come back.",
-    "Mend the files, their owner or their mode.",
+    "A member's account must be able to read its certificates and keys, and each key must match its certificate.",
+    "etcd reads them at startup, so a running member would fail to restart.",
+    "Fix the files, their owner or their mode.",
 );
 
 pub(super) const CERTIFICATE_VALID: Rule = check(
     "certificate-valid",
-    "The certificates of a member are valid now.",
-    "A member that is restarted would not be let in by its peers.",
-    "Renew them first.",
+    "A member's certificates must be currently valid.",
+    "Its peers would reject the member after a restart.",
+    "Renew the certificates first.",
 );
 
 pub(super) const CONFIG_VALUE_TYPE: Rule = check(
     "config-value-type",
-    "What a new version reads of a config file for the first time has the type that it takes.",
-    "The running version passes such a key over, whatever stands there; the new one ends at its start.",
-    "Write the value as the refusal says, or take the key out.",
+    "A config file key that the new version is the first to read must have the type that it expects.",
+    "The running version ignores the key whatever its value, but the new version would exit at startup.",
+    "Write the value as shown in the refusal, or remove the key.",
 );
 
 pub(super) const DATA_AT_NEXT_START: Rule = check(
     "data-at-next-start",
-    "A member that is restarted would use the data that it has now.",
-    "Its data-dir or wal-dir was changed in its configuration since it was started: it would begin without its data, or not \
-     start.",
-    "Put the option back; to move the data, do that first, by itself.",
+    "A member must use its current data after a restart.",
+    "If data-dir or wal-dir was changed since the member started, it would restart without its data or fail to start.",
+    "Revert the option. To move the data, do so first as a separate change.",
 );
 
 pub(super) const DATA_DIR_AS_DECLARED: Rule = check(
     "data-dir-as-declared",
-    "Where the spec says where a member's data is, it is there.",
-    "Anything else would be copied and checked in the wrong place.",
+    "If the spec sets a member's data directory, the member must be using it.",
+    "Otherwise quorate would copy and check the wrong directory.",
     "Correct the spec.",
 );
 
 pub(super) const CERTIFICATES_FIT_URLS: Rule = check(
     "certificates-fit-urls",
-    "The URLs of a new member begin with https:// where certificates are declared for them, and only there.",
-    "Behind http:// etcd leaves certificates aside without a word, and all is sent in clear; behind https:// it does not start \
-     without them.",
-    "Write https:// in client_url and peer_url and declare the certificates in `settings`; or http://, and none.",
+    "A new member's URLs must use https:// if certificates are declared for them, and http:// otherwise.",
+    "With http://, etcd silently ignores certificates and sends everything in cleartext. With https://, it does not \
+     start without them.",
+    "Use https:// in client_url and peer_url and declare the certificates in `settings`, or use http:// without \
+     certificates.",
 );
 
 pub(super) const NEXT_START: Rule = check(
     "next-start",
-    "What a member would be started with next is what it runs with.",
-    "Its unit, environment, arguments or config file were changed since: the restart of an upgrade would bring both changes at once.",
-    "Restart it first, or undo the change, or be sure that it is meant.",
+    "A member's configuration for its next start should match its running configuration.",
+    "If its unit, environment, arguments or config file changed after it started, the upgrade's restart would apply \
+     that change too.",
+    "Restart the member first, revert the change, or confirm that it is intended.",
 );
 
 pub(super) const NO_FORCED_CLUSTER: Rule = check(
     "no-forced-cluster",
-    "No member is started with force-new-cluster.",
-    "It is for the one start of a recovery: the member makes a cluster of its own, and the others lose what they hold.",
-    "Take it out of the member's configuration.",
+    "No member may be configured with force-new-cluster.",
+    "The option is meant for a single start during recovery. The member forms a new cluster by itself, and the other \
+     members' data is lost.",
+    "Remove the option from the member's configuration.",
 );
 
 pub(super) const SETTINGS_REWRITTEN: Rule = check(
     "settings-rewritten",
-    "What the new version does not accept is rewritten in the file in which it is set, as part of the member's step.",
-    "The spec says settings = \"rewrite\"; the change is shown, and undone with the step.",
-    "See the change in the plan; with settings = \"keep\" it is yours to make.",
+    "Options that the new version does not accept are rewritten in the file that sets them, as part of the member's \
+     step.",
+    "The spec sets settings = \"rewrite\". The plan shows the change, and rolling back the step reverts it.",
+    "Review the change in the plan. To make it yourself, set settings = \"keep\".",
 );
 
 pub(super) const OPTION_REMOVED: Rule = check(
     "option-removed",
-    "The new version knows every option that a member is started with.",
-    "It would end with status 2 at its start.",
-    "Take the option out, or write what is named instead.",
+    "The new version must recognize every option that a member is started with.",
+    "Otherwise it exits with status 2 at startup.",
+    "Remove the option, or use the replacement named in the refusal.",
 );
 
 pub(super) const OPTION_THAT_GUARDS: Rule = check(
     "option-that-guards",
-    "No option that guards something is ignored without a word by the new version.",
-    "The member would start, and be less safe than before.",
-    "Write what is named instead.",
+    "The new version must not silently ignore an option that protects the member.",
+    "The member would start, but with less protection than before.",
+    "Use the replacement named in the warning.",
 );
 
 pub(super) const OPTION_WITHOUT_EFFECT: Rule = check(
     "option-without-effect",
-    "The new version ignores an option of a member without a word.",
-    "The member starts; what the option did is no longer done.",
-    "Write what is named instead.",
+    "The new version silently ignores one of a member's options.",
+    "The member starts, but the option no longer has any effect.",
+    "Use the replacement named in the warning.",
 );
 
 pub(super) const SETTINGS_AS_DECLARED: Rule = check(
     "settings-as-declared",
-    "Options that the spec declares are those that members have.",
-    "What is declared is what members run with; a member is not restarted for it unless the spec lets quorate do that.",
-    "Run `quorate apply` with settings = \"rewrite\" in the rollout block; or change the option by hand, or the spec.",
+    "Members should run with the options that the spec declares.",
+    "The spec describes how members run, but quorate restarts a member to change its options only if the spec allows \
+     that.",
+    "Set settings = \"rewrite\" in the rollout block and run `quorate apply`. Or change the option by hand, or \
+     correct the spec.",
 );
 
 pub(super) const SETTINGS_OBSOLETE: Rule = check(
     "settings-obsolete",
-    "`settings` declares no option that the declared version has removed or replaced.",
+    "`settings` should not declare an option that the declared version has removed or replaced.",
     "With settings = \"rewrite\", the upgrade rewrites such an option on the members and ignores the declaration.",
     "Remove it from the spec, or declare its replacement after the upgrade.",
 );
 
 pub(super) const WAL_DIR: Rule = check(
     "wal-dir",
-    "The write-ahead log of a member that is restored is where it usually is, or outside of the data directory.",
-    "Elsewhere inside of it, the move of the data would take it along.",
-    "Move it first.",
+    "A restored member's write-ahead log must be in its default location or outside the data directory.",
+    "Anywhere else inside the data directory, it would be moved aside with the data.",
+    "Move the write-ahead log first.",
 );

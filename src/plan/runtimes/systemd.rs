@@ -43,9 +43,9 @@ fn unit(cluster: &Cluster, systemd: &Systemd, member: &Surveyed<'_>, knowledge: 
             PlanRule::SystemdThere,
             Some(member.view),
             Words {
-                seen: format!("systemd is not what runs {}", host.hostname),
+                seen: format!("{} is not running systemd", host.hostname),
                 must: "the runtime \"systemd\" needs systemd as the init system of the host".to_owned(),
-                fix: "declare the runtime that the host has".to_owned(),
+                fix: "declare the runtime that the host uses".to_owned(),
             },
             None,
         );
@@ -59,12 +59,12 @@ fn unit(cluster: &Cluster, systemd: &Systemd, member: &Surveyed<'_>, knowledge: 
     if !unit.takes_along.is_empty() {
         let (go, are) = if unit.takes_along.len() == 1 { ("goes", "is") } else { ("go", "are") };
         let others = unit.takes_along.join(", ");
-        let text = format!("{others} {go} down with {}, and {are} started again after it", unit.name);
+        let text = format!("{others} {go} with {}, and {are} restarted after it", unit.name);
         findings.warn(PlanRule::UnitTakesAlong, Some(&member.view.name), text, None);
     }
     if let Some(line) = member.facts().and_then(touches_its_binary) {
         let text = format!(
-            "{} on {} handles the binary as it starts, and may put the old one back: {line}",
+            "{} on {} refers to the binary before each start, and may restore the old one: {line}",
             unit.name, host.hostname
         );
         findings.warn(PlanRule::UnitLeavesBinary, Some(&member.view.name), text, None);
@@ -73,23 +73,20 @@ fn unit(cluster: &Cluster, systemd: &Systemd, member: &Surveyed<'_>, knowledge: 
         findings.warn(
             PlanRule::UnitEnabled,
             Some(&member.view.name),
-            format!(
-                "{} is not enabled on {}: after a reboot of the host the member stays down",
-                unit.name, host.hostname
-            ),
+            format!("{} is not enabled on {}, so the member stays down after a reboot", unit.name, host.hostname),
             None,
         );
     }
 }
 
-/// The line of a unit that does something with the member's binary before each start.
+/// Returns the unit's `ExecStartPre=` line that refers to the member's binary, if any.
 fn touches_its_binary(facts: &MemberFacts) -> Option<&str> {
     let lines = facts.files.iter().filter(|file| file.kind == SettingsKind::Unit).flat_map(|file| file.text.lines());
     let mut before = lines.map(str::trim).filter(|line| line.starts_with("ExecStartPre="));
     before.find(|line| line.split_whitespace().any(|word| word.trim_matches(['"', '\'']) == facts.binary.path))
 }
 
-/// `declared`: where the spec names the unit.
+/// Checks the state of the unit. `declared` describes where the spec sets the unit name.
 fn unit_state(declared: &dyn Fn() -> String, unit: &UnitFacts, member: &Surveyed<'_>, findings: &mut Findings) {
     let mut refuse = |rule: PlanRule, seen: String, must: &str, fix: String| {
         findings.refuse(rule, Some(member.view), Words { seen, must: must.to_owned(), fix }, None);
@@ -99,13 +96,13 @@ fn unit_state(declared: &dyn Fn() -> String, unit: &UnitFacts, member: &Surveyed
         "masked" => refuse(
             PlanRule::UnitLoaded,
             format!("{} is masked", unit.name),
-            "the member's unit can be started",
-            format!("`systemctl unmask {}`, if that is meant", unit.name),
+            "the member's unit must be able to start",
+            format!("run `systemctl unmask {}`, unless it is masked on purpose", unit.name),
         ),
         state if !matches!(member.standing, Standing::Absent { .. }) => refuse(
             PlanRule::UnitLoaded,
             format!("{} is \"{state}\"", unit.name),
-            "the member's unit is there and can be read",
+            "the member's unit must exist and be readable",
             format!("check {}", declared()),
         ),
         _ => {}
@@ -113,9 +110,9 @@ fn unit_state(declared: &dyn Fn() -> String, unit: &UnitFacts, member: &Surveyed
     if unit.need_daemon_reload {
         refuse(
             PlanRule::UnitReloaded,
-            format!("{} was changed on disk and systemd has not read it again", unit.name),
-            "what systemd would start is what is on disk",
-            "see what changed, then `systemctl daemon-reload`, and plan again".to_owned(),
+            format!("{} changed on disk, but systemd has not reloaded it", unit.name),
+            "the unit that systemd has loaded must match the file on disk",
+            "review the changes, run `systemctl daemon-reload`, and plan again".to_owned(),
         );
     }
     if let Standing::Serving { running, .. } = member.standing
@@ -127,8 +124,8 @@ fn unit_state(declared: &dyn Fn() -> String, unit: &UnitFacts, member: &Surveyed
         };
         refuse(
             PlanRule::MemberInUnit,
-            format!("{} answers, and {} does not run it: {seen}", member.view.name, unit.name),
-            "the member is run by the declared unit: stopping the unit stops the member",
+            format!("{} responds, but is not run by {}: {seen}", member.view.name, unit.name),
+            "the member must be run by the declared unit, because quorate stops it by stopping that unit",
             match member.host().filter(|host| host.processes.iter().any(|process| process.in_container)) {
                 Some(_) => IN_A_CONTAINER.to_owned(),
                 None => format!("check {}, and the member's address", declared()),
@@ -137,13 +134,13 @@ fn unit_state(declared: &dyn Fn() -> String, unit: &UnitFacts, member: &Surveyed
     }
 }
 
-/// Where the spec names the unit of a member, and what it says there.
+/// Describes where the spec sets the member's unit, and its value.
 fn unit_as_declared(cluster: &Cluster, systemd: &Systemd, member: &Surveyed<'_>) -> String {
     let has_own = |declared: &Member| declared.name == member.view.name && declared.unit.is_some();
     if cluster.members.iter().any(has_own) {
-        format!("`unit` in its `member` block (it says \"{}\")", systemd.unit)
+        format!("`unit` in its `member` block (currently \"{}\")", systemd.unit)
     } else {
-        format!("`unit` in the runtime block (it says \"{}\"; a `member` block may have its own)", systemd.unit)
+        format!("`unit` in the runtime block (currently \"{}\"; a `member` block can override it)", systemd.unit)
     }
 }
 
@@ -153,10 +150,10 @@ fn of_unit(process: &EtcdProcess) -> String {
 
 fn others(host: Option<&HostFacts>) -> String {
     let seen: Vec<String> = host.iter().flat_map(|host| &host.processes).map(of_unit).collect();
-    if seen.is_empty() { "no process on this host looks like etcd".to_owned() } else { seen.join("; ") }
+    if seen.is_empty() { "no etcd process was found on this host".to_owned() } else { seen.join("; ") }
 }
 
-/// systemd kills what has not stopped in time: no less than etcd may take by itself (`stop_bound` in the knowledge).
+/// Warns if systemd would kill the member sooner than etcd may need to stop (`stop_bound` in the knowledge).
 fn stop_timeout(
     cluster: &Cluster,
     unit: &UnitFacts,
@@ -174,8 +171,8 @@ fn stop_timeout(
             PlanRule::StopTimeout,
             Some(&member.view.name),
             format!(
-                "{} kills etcd {timeout} after it was asked to stop; handing over leadership may take longer. Set \
-                 TimeoutStopSec to {fair} or more (rollout.stop_timeout is {})",
+                "{} kills etcd {timeout} after asking it to stop, but transferring leadership may take longer. Set \
+                 TimeoutStopSec to at least {fair} (rollout.stop_timeout is {})",
                 unit.name, cluster.rollout.stop_timeout
             ),
             rule.fact.sources.first().map(ToString::to_string).as_deref(),

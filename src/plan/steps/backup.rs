@@ -1,4 +1,4 @@
-//! Backup: what is taken, from whom, and how it is proved; before a rung, and at a person's wish.
+//! Plans a backup, before a rung or on request: what to back up, from which member, and how to verify it.
 
 use std::collections::BTreeSet;
 
@@ -18,16 +18,15 @@ use crate::plan::{Input, basis, replacing};
 use crate::spec::model::{Cluster, Verify};
 use crate::units::{Bytes, MemberName, Span, Version};
 
-/// A backup that is planned alone.
+/// The plan of a standalone backup.
 pub struct PlannedBackup {
-    /// Releases that it needs, by version and architecture.
+    /// The releases that the backup needs, by version and architecture.
     pub wanted: BTreeSet<(Version, String)>,
-    /// `None` until those are at hand.
+    /// `None` until those releases are fetched.
     pub plan: Option<Plan>,
 }
 
-/// What is backed up before a rung to `tools`, or at a person's wish with the tools of that release. `None` when nobody
-/// serves.
+/// Returns the backup action that uses the tools of release `tools`, or `None` if no member is serving.
 pub fn action(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge, tools: &Version) -> Option<BackupAction> {
     let source = source(survey)?;
     let (etcd, facts) = (source.etcd()?, source.facts()?);
@@ -37,7 +36,7 @@ pub fn action(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge, too
         not_older_than: survey.serving_together().filter_map(|(_, etcd)| etcd.revision).max().unwrap_or_default(),
         compare_by_hash_kv: features.has(Feature::HashKv) && knowledge.features(tools).has(Feature::HashKv),
     });
-    // Without v3 the v2 keys are all there is: an empty key space is backed up as well.
+    // A version without v3 has only v2 keys, so they are backed up even if there are none.
     let holds_v2 = v3.is_none() || etcd.v2_keys.is_some_and(|keys| keys > 0);
     let v2 = (holds_v2 && rules.iter().any(|rule| rule.saves == KeySpace::V2)).then(|| V2Backup {
         data_dir: facts.data_dir.path.clone(),
@@ -47,7 +46,8 @@ pub fn action(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge, too
     Some(BackupAction { member: source.view.name.clone(), verify: cluster.backup.verify, v3, v2, tools: tools.clone() })
 }
 
-/// The release whose tools prove the backup before a rung: on the way down that which wrote the data, where it is restored.
+/// Returns the release whose tools verify the backup before a rung. A downgrade's test restore needs the release that
+/// wrote the data.
 pub fn tools<'w>(cluster: &Cluster, way: &'w Way) -> &'w Version {
     match cluster.backup.verify {
         Verify::Restore if way.goes_down() => &way.from,
@@ -55,12 +55,12 @@ pub fn tools<'w>(cluster: &Cluster, way: &'w Way) -> &'w Version {
     }
 }
 
-/// What takes the v2 backup on the member's host.
+/// Returns the program that takes the v2 backup on the member's host, if one is needed.
 pub fn host_program(action: &BackupAction) -> Option<String> {
     action.v2.is_some().then(|| "etcdctl".to_owned())
 }
 
-/// Keys of the v2 API that nobody here can save are a reason not to begin.
+/// Checks that the backup is possible. Refuses if the cluster has v2 keys that quorate cannot back up.
 pub fn check(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge, findings: &mut Findings) {
     trial_lets_in(cluster, survey, findings);
     let lost = |etcd: &EtcdFacts| {
@@ -75,19 +75,20 @@ pub fn check(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge, find
         None,
         Words {
             seen: format!(
-                "{} keys of the v2 API on {}, which runs {}",
+                "there are {} v2 keys on {}, which runs {}",
                 etcd.v2_keys.unwrap_or_default(),
                 view.name,
                 etcd.server_version
             ),
-            must: "everything that the cluster holds is backed up before the first stop".to_owned(),
-            fix: "migrate or remove them first: nothing is known that backs them up".to_owned(),
+            must: "all of the cluster's data must be backed up before any member is stopped".to_owned(),
+            fix: "migrate or remove the v2 keys first; quorate knows no way to back them up on this version".to_owned(),
         },
         None,
     );
 }
 
-/// A restored copy has the users of the live cluster, and is reached without TLS: nobody is known to it by a certificate.
+/// Checks that the test restore can authenticate. The restored copy has the live cluster's users but no TLS, so
+/// certificate authentication does not work.
 fn trial_lets_in(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Findings) {
     let by_certificate = cluster.client.login.is_none()
         && survey.serving().any(|(_, etcd)| etcd.auth_enabled == Some(true) && etcd.denied.is_none());
@@ -97,12 +98,12 @@ fn trial_lets_in(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Findings
             None,
             Words {
                 seen:
-                    "authentication is on, the spec has no `user`, and the trial restore of the backup knows nobody by \
-                       a certificate"
+                    "authentication is enabled and the spec sets no `user`, but the test restore cannot authenticate \
+                     by certificate"
                         .to_owned(),
-                must: "the restored copy of a backup lets quorate read its keys, to compare them".to_owned(),
-                fix: "set `user` and `password` in the `client` block, of a user with the role root, or verify = \
-                      \"hash\" in the `backup` block: no trial restore then"
+                must: "quorate must be able to read the restored copy's keys to compare them".to_owned(),
+                fix: "set `user` and `password` in the `client` block to a user with the root role, or set verify = \
+                     \"hash\" in the `backup` block to skip the test restore"
                     .to_owned(),
             },
             None,
@@ -111,7 +112,8 @@ fn trial_lets_in(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Findings
     }
 }
 
-/// The leader has everything that was acknowledged; without one, any member that serves the cluster is better than none.
+/// Returns the member to back up: the leader, which has all acknowledged writes, otherwise any member serving in the
+/// cluster.
 fn source<'a>(survey: &Survey<'a>) -> Option<Surveyed<'a>> {
     let leader = survey.leader();
     let is_one_of_it = |etcd: &EtcdFacts| survey.cluster_id() == Some(etcd.cluster_id);
@@ -119,14 +121,14 @@ fn source<'a>(survey: &Survey<'a>) -> Option<Surveyed<'a>> {
     survey.members.iter().find(|member| Some(&member.view.name) == leader).or_else(|| serving.next()).copied()
 }
 
-/// How long it takes, by the sizes seen.
+/// Estimates the backup's duration from the observed sizes.
 pub fn estimate(action: &BackupAction, survey: &Survey<'_>) -> Span {
     let db = survey.serving_together().filter_map(|(_, etcd)| etcd.db_size).max().filter(|_| action.v3.is_some());
     let v2 = action.v2.as_ref().and_then(|v2| v2.size);
     estimates::backup(Bytes(db.unwrap_or_default().0.saturating_add(v2.unwrap_or_default().0)), action.verify)
 }
 
-/// Plans one backup now. A cluster that is not well can be backed up as long as one member serves.
+/// Plans a standalone backup. The cluster may be unhealthy, as long as a member is serving.
 pub fn plan(input: &Input<'_>) -> Result<PlannedBackup, Vec<Refusal>> {
     let under_way = replacing::refusals(input.inventory);
     if !under_way.is_empty() {
@@ -138,7 +140,7 @@ pub fn plan(input: &Input<'_>) -> Result<PlannedBackup, Vec<Refusal>> {
         return Err(findings.refusals);
     }
     trial_lets_in(input.cluster, &survey, &mut findings);
-    // Without the strangers there is one to back up, unless it cannot be told which members are those.
+    // Members of other clusters are ignored, unless the declared cluster cannot be identified.
     if survey.cluster_id().is_none() {
         health::one_cluster(&survey, &mut findings);
     }
@@ -170,7 +172,7 @@ pub fn plan(input: &Input<'_>) -> Result<PlannedBackup, Vec<Refusal>> {
     Ok(PlannedBackup { wanted, plan })
 }
 
-/// That a member has all that was acknowledged, only the others can tell.
+/// Refuses a backup without quorum, because only a quorum can confirm that the member has all acknowledged writes.
 fn through_quorum(survey: &Survey<'_>, source: &MemberName, findings: &mut Findings) {
     if survey.holds_quorum() != Some(false) {
         return;
@@ -180,12 +182,13 @@ fn through_quorum(survey: &Survey<'_>, source: &MemberName, findings: &mut Findi
         PlanRule::BackupThroughQuorum,
         None,
         Words {
-            seen: format!("{serving} of {voters} voters serve, and {needed} are a quorum"),
-            must: "a backup is taken while there is a quorum: else nobody can tell whether it holds all that was acknowledged"
+            seen: format!("{serving} of {voters} voters are up; quorum is {needed}"),
+            must: "the cluster must have quorum, or there is no way to confirm that the backup has all acknowledged \
+                 writes"
                 .to_owned(),
             fix: format!(
-                "start those that are down: `quorate apply` does. Where they are lost for good: stop {source} and copy its data \
-                 directory by hand, or go back to an earlier backup (`quorate backup list`)"
+                "start the stopped members with `quorate apply`. If they are permanently lost, stop {source} and \
+                 copy its data directory by hand, or use an earlier backup (`quorate backup list`)"
             ),
         },
         None,
@@ -205,10 +208,10 @@ fn refuse_silent(survey: &Survey<'_>, findings: &mut Findings) {
         None,
         Words {
             seen: seen.join("; "),
-            must: "one member serves: a backup is taken from it".to_owned(),
-            fix:
-                "see that one of them runs, and can be asked; the data directory of a stopped one can be copied by hand"
-                    .to_owned(),
+            must: "at least one member must be serving to take a backup from".to_owned(),
+            fix: "make sure that a member is running and can be queried, or copy a stopped member's data directory by \
+                 hand"
+                .to_owned(),
         }
         .with_hints(&survey.failure_hints()),
         None,
@@ -235,8 +238,8 @@ fn assemble(input: &Input<'_>, survey: &Survey<'_>, action: BackupAction, live: 
         });
     }
     let why = match action.verify {
-        Verify::Restore => "taken and proved by a trial restore",
-        Verify::Hash => "taken, its digest checked",
+        Verify::Restore => "the backup is verified by a test restore",
+        Verify::Hash => "the backup is verified by its digest",
     };
     steps.push(Step {
         id: StepId(if action.v2.is_some() { 2 } else { 1 }),

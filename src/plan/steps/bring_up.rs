@@ -1,4 +1,4 @@
-//! Members that are down are brought up before anything else.
+//! Starts stopped members before any other step.
 
 use std::collections::BTreeSet;
 
@@ -17,8 +17,8 @@ use crate::plan::survey::{Standing, Survey, Surveyed};
 use crate::spec::model::OnFailure;
 use crate::units::{MemberName, Sha256, Version};
 
-/// Before its version changes a cluster is whole, as every guide demands: why a member is down somebody has to know. A run that was cut
-/// off goes on, whoever went down by it or meanwhile.
+/// Refuses a version change while a member is down, as every upgrade guide requires: the operator has to find out why.
+/// An interrupted run may continue, whichever members went down during or after it.
 pub fn check(input: &Input<'_>, survey: &Survey<'_>, way: &Way, findings: &mut Findings) {
     let versions: BTreeSet<&Version> = survey.members.iter().filter_map(version_of).chain([&way.from]).collect();
     if input.cut_off || way.from == way.to || way.told_down_to.is_some() || versions.len() > 1 {
@@ -26,11 +26,12 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, way: &Way, findings: &mut F
     }
     for member in survey.stopped() {
         let name = &member.view.name;
-        // Somebody has begun, perhaps on another machine: its run has put the release there before it stopped anybody.
+        // A run has already started, perhaps from another machine, because runs stage the release before they stop a
+        // member.
         if member.host().is_some_and(|host| host.staged.contains_key(&way.to)) {
             continue;
         }
-        // What else is wrong with it may be why, and says better what to do.
+        // Another refusal for this member may be the cause, and has a better hint.
         if findings.refusals.iter().any(|refusal| refusal.member.as_ref() == Some(name)) {
             continue;
         }
@@ -40,10 +41,10 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, way: &Way, findings: &mut F
             Some(member.view),
             Words {
                 seen: ended.map_or_else(|| format!("{name} is down"), |ended| format!("{name} is down: {ended}")),
-                must: "all members are healthy before the version of a cluster changes".to_owned(),
+                must: "all members must be healthy before the cluster's version changes".to_owned(),
                 fix: format!(
-                    "find out why, and start it: `quorate apply` does that as long as the spec declares {}, which the \
-                     cluster runs; then plan again",
+                    "find out why, then start it: `quorate apply` does that if the spec declares {}, the version \
+                     that the cluster runs. Then plan again",
                     way.from
                 ),
             },
@@ -52,13 +53,13 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, way: &Way, findings: &mut F
     }
 }
 
-/// What a member runs, or would.
+/// Returns the version that a member runs, or would start with.
 fn version_of<'a>(member: &Surveyed<'a>) -> Option<&'a Version> {
     member.etcd().map(|etcd| &etcd.server_version).or_else(|| stopped(member).map(|(_, version, _)| version))
 }
 
-/// Where those that serve hold no quorum, one member alone would wait for it in vain: all that are down are started at
-/// once, each on the binary that is in place.
+/// Starts all stopped members at once, each on its installed binary. Used when the serving members lack quorum, which a
+/// single started member might wait for forever.
 pub fn together(from: &Ingredients<'_>, steps: &mut Numbered) {
     let down: Vec<_> = from.survey.stopped().filter_map(|member| Some((member.view, stopped(&member)?))).collect();
     let members: Vec<MemberName> = down.iter().map(|(view, _)| view.name.clone()).collect();
@@ -76,15 +77,15 @@ pub fn together(from: &Ingredients<'_>, steps: &mut Numbered) {
         after.push(Gate::Soak { span: rollout.soak });
     }
     let why = format!(
-        "{} down, and those that serve hold no quorum: nothing goes on before they are up, and none of them can be \
-         healthy alone",
+        "{} down and the serving members lack quorum, so the stopped members start first and together, because none \
+         can become healthy alone",
         whom(&members, "is", "are")
     );
     let estimate = estimate::member(&[Operation::Start { timeout: rollout.ready_timeout }], &after);
     steps.push(Action::StartTogether { members }, why, (Vec::new(), after), Undo::StopAgain, estimate);
 }
 
-/// Who is started together with others gets the settings of its binary by a step of its own, before.
+/// Adds a separate step that rewrites a member's settings for its installed binary, before it starts with the others.
 fn lay_settings_first(from: &Ingredients<'_>, member: &Surveyed<'_>, steps: &mut Numbered) {
     let Some((facts, version, sha256)) = stopped(member) else { return };
     let Some(settings) = settings_for_start(from, member, version) else { return };
@@ -107,19 +108,19 @@ fn lay_settings_first(from: &Ingredients<'_>, member: &Surveyed<'_>, steps: &mut
         readd: None,
         settings: Some(settings),
     };
-    let why = format!("{} is down, and its options are not those of the {version} that is in place", action.member);
+    let why = format!("{} is down, and its options do not match the installed {version}", action.member);
     steps.push(Action::Member(action), why, (Vec::new(), Vec::new()), Undo::NothingToUndo, estimate::SHORT);
 }
 
-/// Members that an interrupted run, or somebody, left down are brought up before anything else, on the binary that is in
-/// place: no other step begins, and no backup is taken, before all members are healthy.
+/// Starts stopped members one at a time on their installed binaries. No backup or other step starts until all members
+/// are healthy.
 pub fn one_by_one(from: &Ingredients<'_>, steps: &mut Numbered) {
     let mut down = from.survey.members.iter().filter_map(|member| Some((member, stopped(member)?))).peekable();
     while let Some((member, (facts, version, sha256))) = down.next() {
         let name = member.view.name.clone();
         let is_new = *version == from.way.to;
-        // Up again where etcd was told to go down: the storage of one that was down may be the newer one's still, which no
-        // older binary reads.
+        // When a downgrade is being canceled, a stopped member may still have the newer storage version, which the
+        // older binary cannot read.
         let may_go_back = is_new && (from.way.goes_down() || from.way.told_down_to.is_none());
         let old = if may_go_back { kept_binary(from, member) } else { None };
         let runs = old.as_ref().map_or(version, |(version, _)| version);
@@ -151,7 +152,7 @@ pub fn one_by_one(from: &Ingredients<'_>, steps: &mut Numbered) {
         };
         let action = with_way_back(from, member, action);
         let mut after = served_gates(from, &name, version, sha256);
-        // While others are still down, all cannot be healthy.
+        // The cluster-wide gates can pass only after the last stopped member has started.
         if down.peek().is_none() {
             after.extend(all_well(from));
             if !from.cluster.rollout.soak.is_zero() {
@@ -159,11 +160,11 @@ pub fn one_by_one(from: &Ingredients<'_>, steps: &mut Numbered) {
             }
         }
         let why = if !facts.data_dir.has_member {
-            format!("{name} was made and has never served: it only has to be started")
+            format!("{name} was created but has never served, so it only has to be started")
         } else if is_new {
-            format!("{name} is down, with {version} in place already: it only has to be started")
+            format!("{name} is down and already has {version}, so it only has to be started")
         } else {
-            format!("{name} is down; the rung begins with all members healthy")
+            format!("{name} is down, and all members must be healthy before the rung starts")
         };
         let undo = match (&old, &action.readd) {
             (Some(_), Some(_)) => Undo::Readd,
@@ -175,8 +176,8 @@ pub fn one_by_one(from: &Ingredients<'_>, steps: &mut Numbered) {
     }
 }
 
-/// What a member that is down lacks for the binary that is in place: an interrupted run has swapped that and no more, or the
-/// binary that it had is back and its files are not.
+/// Returns the settings edits that a stopped member needs for its installed binary. An interrupted run may have swapped
+/// the binary, in either direction, without updating the settings files.
 pub fn settings_for_start(from: &Ingredients<'_>, member: &Surveyed<'_>, version: &Version) -> Option<SettingsChange> {
     if *version == from.way.to {
         settings::change(from.cluster, from.way, member, from.knowledge)
@@ -185,13 +186,13 @@ pub fn settings_for_start(from: &Ingredients<'_>, member: &Surveyed<'_>, version
     }
 }
 
-/// A start, after what it takes.
+/// Returns the operations that start a member, after a settings rewrite if it needs one.
 pub fn start_on(settings: Option<&SettingsChange>, from: &Ingredients<'_>) -> Vec<Operation> {
     let start = Operation::Start { timeout: from.cluster.rollout.ready_timeout };
     settings.map(|_| Operation::RewriteSettings).into_iter().chain([start]).collect()
 }
 
-/// A member that waits to be started: no process, and a binary that says its version.
+/// Returns the facts, version and digest of a stopped member whose binary reports its version.
 pub fn stopped<'a>(member: &Surveyed<'a>) -> Option<(&'a MemberFacts, &'a Version, Sha256)> {
     let Standing::Stopped { facts } = member.standing else {
         return None;
@@ -199,7 +200,8 @@ pub fn stopped<'a>(member: &Surveyed<'a>) -> Option<(&'a MemberFacts, &'a Versio
     Some((facts, facts.binary.version.as_ref()?, facts.binary.sha256?))
 }
 
-/// The binary that an interrupted run kept on the member's host: the newest one of the minor that the rung leads from.
+/// Returns the binary that an interrupted run kept on the member's host: the newest of the rung's starting minor
+/// version.
 fn kept_binary(from: &Ingredients<'_>, member: &Surveyed<'_>) -> Option<(Version, Sha256)> {
     let kept = member.host()?.staged.iter().rev();
     let is_older = |version: &Version| from.way.goes_down() || *version < from.way.to;

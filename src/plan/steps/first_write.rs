@@ -1,4 +1,4 @@
-//! The first write through the v3 API: which rungs want one before their first stop, and whether there was any.
+//! Decides whether a rung needs a first v3 write before any member is stopped.
 
 use crate::knowledge::{Cure, Hazard, HazardKind, Knowledge};
 use crate::observe::inventory::EtcdFacts;
@@ -7,10 +7,10 @@ use crate::plan::path::target::Way;
 use crate::plan::survey::{Survey, Surveyed};
 use crate::units::Span;
 
-/// For the write, and for every member to have it.
+/// The timeout for the write to be applied on every member.
 const WITHIN: Span = Span::from_secs(60);
 
-/// What has to be written before the first member gets the new version.
+/// Returns the write that is needed before the first member gets the new version, if any.
 pub fn needed(knowledge: &Knowledge, way: &Way, survey: &Survey<'_>) -> Option<FirstWrite> {
     let rung = knowledge.rung(way.live_minor(), way.to.minor())?;
     let wants = |hazard: &&Hazard| {
@@ -21,14 +21,14 @@ pub fn needed(knowledge: &Knowledge, way: &Way, survey: &Survey<'_>) -> Option<F
     Some(FirstWrite { hazard: hazard.fact.name.clone(), members, within: WITHIN })
 }
 
-/// The members that would not bear the new version, for nothing was ever written through the v3 API.
+/// Returns the members that would fail on the new version because they have never had a v3 write.
 pub fn concerned<'s>(hazard: &HazardKind, way: &Way, survey: &'s Survey<'_>) -> Vec<&'s str> {
     let has_snapshot = |member: &Surveyed<'_>| member.facts().map(|facts| facts.data_dir.newest_snap.is_some());
     let unwritten = |etcd: &EtcdFacts| etcd.revision.is_some_and(|revision| revision.0 <= 1);
     let is_concerned = |member: &&Surveyed<'_>| {
         let Some(etcd) = member.etcd().filter(|etcd| unwritten(etcd)) else { return false };
         match hazard {
-            // Snapshots that a version of `refused_by` made itself have their database: it commits that first.
+            // A `refused_by` version commits the database before it takes a snapshot, so its own snapshots are safe.
             HazardKind::SnapshotAheadOfDatabase { refused_by } => {
                 has_snapshot(member) == Some(true) && !refused_by.contains(&etcd.server_version)
             }

@@ -1,4 +1,4 @@
-//! Raft snapshots before a rung: whether the rung asks for them, of whom, and how many raft no-ops that takes.
+//! Decides whether a rung needs raft snapshots first, on which members, and how many raft no-ops that takes.
 
 use std::collections::BTreeMap;
 
@@ -10,17 +10,17 @@ use crate::plan::path::target::Way;
 use crate::plan::survey::{Survey, Surveyed};
 use crate::units::{MemberName, RaftIndex, Span, Version};
 
-/// More no-ops than this are not made: with such a snapshot-count a restart is the cheaper way.
+/// The maximum number of no-ops. With a higher snapshot-count, a restart is cheaper.
 pub const MOST_NO_OPS: u64 = 500_000;
 
-/// No-ops a second that a modest cluster does (measured: 2,300 to 12,800), for the estimate.
+/// The no-ops per second assumed for estimates. Measured rates are 2,300 to 12,800.
 const RATE: u64 = 2_300;
 
-/// What the whole step may take: so many times the estimate, and not less than this.
+/// The step's timeout is this multiple of the estimate, but at least the minimum below, in seconds.
 const PATIENCE: u64 = 10;
 const LEAST_BOUND: u64 = 300;
 
-/// The hazard of the rung that is cleared by raft snapshots, if it has one.
+/// Returns the rung's hazard that raft snapshots clear, if any, and the name of the snapshot count option.
 fn hazard<'k>(knowledge: &'k Knowledge, way: &'k Way) -> Option<(&'k Hazard, &'k str)> {
     let rung = knowledge.rung(way.live_minor(), way.to.minor())?;
     rung.hazards_for(&way.to).find_map(|hazard| match &hazard.cure {
@@ -29,7 +29,7 @@ fn hazard<'k>(knowledge: &'k Knowledge, way: &'k Way) -> Option<(&'k Hazard, &'k
     })
 }
 
-/// What has to be done for these members before the first of them gets the new version.
+/// Returns the snapshots that these members need before the first of them gets the new version.
 pub fn needed(
     knowledge: &Knowledge,
     way: &Way,
@@ -51,7 +51,7 @@ pub fn needed(
         Some(until_next(newest, count, applied))
     });
     let no_ops = no_ops.max().unwrap_or_default();
-    // A snapshot that is taken before the step begins leaves the whole way to the next one.
+    // If a member takes a snapshot just before the step, the next one is a full snapshot-count away.
     let most = members.values().max().copied().unwrap_or_default();
     let within = Span::from_secs((most / RATE).saturating_mul(PATIENCE).max(LEAST_BOUND));
     let v2_keys = match hazard.hazard {
@@ -68,7 +68,7 @@ pub fn needed(
     })
 }
 
-/// The v2 entries that the new version can replay, if the hazard is about them.
+/// Returns the v2 entries that the new version can replay, if the hazard is about them.
 fn accepted(hazard: &Hazard) -> Option<V2Entries> {
     match hazard.hazard {
         HazardKind::V2EntriesInWal { accepts_metadata: true, .. } => Some(V2Entries::Metadata),
@@ -77,19 +77,19 @@ fn accepted(hazard: &Hazard) -> Option<V2Entries> {
     }
 }
 
-/// Whether the member's WAL was read and needs no clearing. The step still checks it again, since it may change.
+/// Returns whether the member's WAL was read and needs no clearing. The step checks it again, because it may change.
 fn is_clean(member: &Surveyed<'_>, hazard: &Hazard) -> bool {
     let Some(data) = member.facts().map(|facts| &facts.data_dir) else { return false };
     let snapshot_has_keys = data.newest_snap.as_ref().is_some_and(|snap| snap.v2_keys);
     !snapshot_has_keys && data.wal_v2_entries.zip(accepted(hazard)).is_some_and(|(found, accepted)| found <= accepted)
 }
 
-/// Those that run the new version already have it behind them.
+/// Returns whether the member may still have the hazard ahead of it. One that runs the new version is past it.
 fn is_open(member: &Surveyed<'_>, way: &Way) -> bool {
     member.etcd().is_none_or(|etcd| etcd.server_version < way.to)
 }
 
-/// Whether what the hazard is about may be in the member's log.
+/// Returns whether the member's WAL may contain the entries that cause the hazard.
 fn is_concerned(member: &Surveyed<'_>, hazard: &Hazard) -> bool {
     match &hazard.hazard {
         HazardKind::LogBeginsIn { versions } => {
@@ -100,8 +100,8 @@ fn is_concerned(member: &Surveyed<'_>, hazard: &Hazard) -> bool {
     }
 }
 
-/// Entries until a member takes its next raft snapshot: one more than its snapshot-count since the last, which cannot be
-/// ahead of what it has applied.
+/// Returns the number of entries until a member's next raft snapshot, which comes snapshot-count + 1 entries after the
+/// last. The last snapshot's index is capped at the applied index.
 #[must_use]
 pub fn until_next(newest: Option<RaftIndex>, snapshot_count: u64, applied: RaftIndex) -> u64 {
     let last = newest.map_or(0, |index| index.0.min(applied.0));
@@ -112,7 +112,7 @@ pub fn estimate(snapshots: &RaftSnapshots) -> Span {
     Span::from_secs(snapshots.no_ops / RATE + 1)
 }
 
-/// Refuses where the cure cannot be had.
+/// Refuses if a member's snapshot-count is too high to force a snapshot with no-ops.
 pub fn check(
     hazard: &Hazard,
     option: &str,
@@ -130,11 +130,11 @@ pub fn check(
             &hazard.fact,
             Some(member.view),
             Words {
-                seen: format!("{option} is {count}: so many raft entries lie between two raft snapshots"),
+                seen: format!("{option} is {count}, so a raft snapshot is taken only after that many entries"),
                 must: hazard.fact.what.clone(),
                 fix: format!(
-                    "set {option} to 10000 on {} and restart it, one member after the other; then plan again: quorate \
-                     clears up to {MOST_NO_OPS} entries by raft no-ops",
+                    "set {option} to 10000 on {} and restart it, one member at a time, then plan again; quorate \
+                     proposes at most {MOST_NO_OPS} raft no-ops to force a snapshot",
                     member.view.name
                 ),
             },
@@ -143,8 +143,8 @@ pub fn check(
     }
 }
 
-/// What counts for the member; the default of its version where it is not set, is 0 (etcd takes the default then), or cannot
-/// be read: a member that runs has some.
+/// Returns the member's effective snapshot count. Falls back to its version's default if the option is unset,
+/// unparsable or 0, which etcd also treats as the default.
 fn snapshot_count(knowledge: &Knowledge, member: &Surveyed<'_>, option: &str) -> Option<u64> {
     let facts = member.facts()?;
     let version: &Version = match member.etcd() {
@@ -156,7 +156,8 @@ fn snapshot_count(knowledge: &Knowledge, member: &Surveyed<'_>, option: &str) ->
     set.or_else(|| flag.default(version).and_then(go_uint))
 }
 
-/// A number as Go's flag package reads it: decimal, or after 0x, 0o, 0b, 0; underscores between digits.
+/// Parses a number as Go's flag package does: decimal, or with a 0x, 0o, 0b or 0 prefix, and with optional underscores
+/// between digits.
 fn go_uint(text: &str) -> Option<u64> {
     let text = text.trim().to_ascii_lowercase().replace('_', "");
     let (digits, radix) = match text.as_bytes() {

@@ -1,9 +1,10 @@
-//! Re-adding: the way back of a rung whose newer release leaves data that the older one cannot read. A member leaves the
-//! cluster, its data is moved aside, and it joins again, empty, with the older binary. Here: where that is needed, what must
-//! hold for it, and the plan that finishes one that was cut off.
+//! Re-adding rolls back a rung whose newer release writes data that the older one cannot read. The member leaves the
+//! cluster, its data is moved aside, and it rejoins empty with the older binary. This module decides when that is
+//! needed, checks its preconditions, and plans the rest of an interrupted re-add.
 //!
-//! With a member taken off the list, the leader decides the cluster version by the others alone. So one of them must run the
-//! older minor, else it moves, and the older binary cannot join any more: the last member of a rung has no such way back.
+//! While a member is out of the list, the leader derives the cluster version from the others alone. One of them must
+//! run the older minor version, or the cluster version advances and the older binary cannot join. The last member of a
+//! rung therefore cannot be rolled back this way.
 
 use std::collections::BTreeMap;
 
@@ -27,20 +28,19 @@ use crate::plan::{Input, replacing};
 use crate::spec::model::{OnFailure, Toggle};
 use crate::units::{MemberName, Minor, Span, Version};
 
-/// Options that say how a new cluster finds its members. etcd takes one way at a time, and only without data: there they
-/// would stand against the list that a member is given which joins.
+/// The discovery options for bootstrapping a cluster. etcd reads them only when it has no data, and allows one
+/// bootstrap method at a time, so they would conflict with the member list given to a rejoining member.
 const OTHER_WAYS_TO_BEGIN: [&str; 2] = ["discovery", "discovery-srv"];
 
-/// What clients and monitoring notice of it.
-pub const FOR_CLIENTS: &str =
-    "a member that has left and joined again has a new id, and copies all data from the others";
+/// The effect of a re-add on clients and monitoring.
+pub const FOR_CLIENTS: &str = "a re-added member gets a new ID and copies all data from the other members";
 
-/// Whether this is the way back between two minors.
+/// Returns whether rolling back from `high` to `low` requires a re-add.
 pub fn is_way_back(knowledge: &Knowledge, low: Minor, high: Minor) -> bool {
     low < high && knowledge.rung(low, high).is_some_and(|rung| rung.rollback.mixed == MixedRollback::RemoveAndReadd)
 }
 
-/// Back from which version to which, and what becomes of the binary and of the files that set its options.
+/// The versions of a member's rollback, and the changes to its binary and settings files.
 pub struct Back<'a> {
     pub from: &'a Version,
     pub to: &'a Version,
@@ -48,7 +48,7 @@ pub struct Back<'a> {
     pub settings: Option<SettingsChange>,
 }
 
-/// The change of a binary, undone.
+/// Returns the inverse of a binary change.
 pub fn reversed(change: &BinaryChange) -> Option<BinaryChange> {
     Some(BinaryChange {
         path: change.path.clone(),
@@ -59,8 +59,8 @@ pub fn reversed(change: &BinaryChange) -> Option<BinaryChange> {
     })
 }
 
-/// What is known now of a re-adding; also the note that will lie beside the member's data. `None` where the binary is not to
-/// change, or nobody lists the member.
+/// Builds the re-add, which is also the content of its marker file. Returns `None` if the binary does not change or the
+/// member is not in the member list.
 pub fn note(survey: &Survey<'_>, member: &Surveyed<'_>, back: Back<'_>) -> Option<Box<Replacement>> {
     let facts = member.facts()?;
     let before = listed(survey, member)?;
@@ -101,7 +101,8 @@ fn listed<'a>(survey: &Survey<'a>, member: &Surveyed<'a>) -> Option<&'a ListedMe
     }
 }
 
-/// For a rollback: the re-adding of a member that the newer release has touched, where a swap of the binary does not do.
+/// Returns the re-add for a rollback, if the newer release has modified the member's data so that a binary swap is not
+/// enough.
 pub fn needed(
     knowledge: &Knowledge,
     survey: &Survey<'_>,
@@ -111,7 +112,7 @@ pub fn needed(
 ) -> Option<Box<Replacement>> {
     let facts = member.facts()?;
     let runs = member.etcd().map(|etcd| &etcd.server_version).or(facts.binary.version.as_ref())?;
-    // The newer release makes the database before it touches the log.
+    // The newer release creates the database before it modifies the WAL.
     let is_touched = member.etcd().is_some() || facts.data_dir.db_size.is_some();
     if !is_touched || !is_way_back(knowledge, to.minor(), runs.minor()) {
         return None;
@@ -119,8 +120,8 @@ pub fn needed(
     note(survey, member, Back { from: runs, to, binary: Some(binary.clone()), settings: settings::back(member, to) })
 }
 
-/// In this order: the old binary is in place before the data goes, so that whoever starts the member meanwhile (a reboot) starts
-/// nothing new; and the old id is gone before anything empty could be started.
+/// Returns the operations of a re-add. The old binary is installed before the data is moved, so that a reboot in
+/// between does not start the new one. The old member ID is removed before the member could start empty.
 pub fn operations(settings: Option<&SettingsChange>, ready_timeout: Span) -> Vec<Operation> {
     let mut operations = vec![Operation::LeaveCluster];
     operations.extend(settings.map(|_| Operation::RewriteSettings));
@@ -133,7 +134,7 @@ pub fn operations(settings: Option<&SettingsChange>, ready_timeout: Span) -> Vec
     operations
 }
 
-/// Before the first step of the rung: that the way back can be gone, and what is said of the last member.
+/// Checks before the rung that members can be re-added, and notes that the last one cannot.
 pub fn check(rung: &Rung, survey: &Survey<'_>, findings: &mut Findings) {
     let before = findings.refusals.len();
     for member in &survey.members {
@@ -143,8 +144,8 @@ pub fn check(rung: &Rung, survey: &Survey<'_>, findings: &mut Findings) {
         findings.pass(
             PlanRule::WayBackByAddingAgain,
             format!(
-                "a member that does not come up on {} leaves the cluster and joins it again with its {} binary, empty; not so \
-                 the last one",
+                "a member that fails to start on {} is removed and re-added with its {} binary and no data; this is \
+                 not possible for the last member",
                 rung.to, rung.from
             ),
         );
@@ -161,17 +162,18 @@ fn refuse_other_ways_to_begin(member: &Surveyed<'_>, findings: &mut Findings) {
             Some(member.view),
             Words {
                 seen: format!("{} has {option} = {}", member.view.name, set.value),
-                must: "a member can be added to its cluster again by the list of its members: that is the way back of this \
-                       rung, and etcd takes no second way to begin beside it"
+                must: "a member must be able to rejoin from the member list, which is how this rung is rolled back, \
+                     and etcd rejects a second bootstrap method"
                     .to_owned(),
-                fix: format!("take {option} out of its configuration: a member that has data does not look at it"),
+                fix: format!("remove {option} from its configuration; a member that has data ignores it"),
             },
             None,
         );
     }
 }
 
-/// For a rollback: all others are well while one leaves, and one of them keeps the cluster version where it is.
+/// Checks a rollback's re-adds: all other members must be healthy while one leaves, and one of them must hold the
+/// cluster version back.
 pub fn check_back(survey: &Survey<'_>, readded: &[&MemberName], to: &Version, findings: &mut Findings) {
     if readded.is_empty() {
         return;
@@ -192,9 +194,9 @@ pub fn check_back(survey: &Survey<'_>, readded: &[&MemberName], to: &Version, fi
             PlanRule::MembersHealthy,
             None,
             Words {
-                seen: format!("{} not well", whom(&down, "is", "are")),
-                must: "all others are well while a member leaves the cluster and joins it again".to_owned(),
-                fix: "bring all of them up first, as they are: `quorate apply`".to_owned(),
+                seen: format!("{} down or unhealthy", whom(&down, "is", "are")),
+                must: "all other members must be healthy while one is removed and re-added".to_owned(),
+                fix: "start all of them unchanged with `quorate apply` first".to_owned(),
             },
             None,
         );
@@ -209,31 +211,33 @@ fn refuse_nobody_left(to: &Version, findings: &mut Findings) {
         PlanRule::WayBackByAddingAgain,
         None,
         Words {
-            seen: format!("all members have run a newer minor than {}", to.minor()),
+            seen: format!("all members have run a minor version newer than {}", to.minor()),
             must: format!(
-                "while a member leaves the cluster to join it again with {to}, another one runs {}: else the cluster version \
-                 moves, and {to} cannot join any more",
+                "while a member is re-added with {to}, another must run {}, or the cluster version advances and {to} \
+                 can no longer join",
                 to.minor()
             ),
-            fix: "finish the upgrade: `quorate apply`; then `quorate rollback` says what is possible, and what it costs"
+            fix: "finish the upgrade with `quorate apply`; `quorate rollback` then lists the remaining options and \
+                 their cost"
                 .to_owned(),
         },
         None,
     );
 }
 
-/// The plan that finishes what the note speaks of, whatever is done of it: each of its parts looks first.
+/// Plans the rest of the re-add that the marker describes. Each operation is idempotent, so it does not matter how far
+/// the re-add got.
 pub fn finish(input: &Input<'_>, note: &Replacement) -> Result<Plan, Vec<Refusal>> {
     let survey = Survey::of(input.inventory);
     let mut findings = Findings::default();
-    // Any that serves may be asked to take the member out of its list and to add it again.
+    // Any serving member may be asked to remove and re-add the member, so all must be in one cluster.
     health::one_cluster(&survey, &mut findings);
     let parts = note.readded().and_then(|(name, place, before)| {
         let member = survey.member(name)?;
         Some((member, place.binary.as_ref()?, before))
     });
     let Some((member, binary, before)) = parts else {
-        replacing::refuse_wrong(&["it speaks of no member of this cluster".to_owned()], &mut findings);
+        replacing::refuse_wrong(&["the marker file names no member of this cluster".to_owned()], &mut findings);
         return Err(findings.refusals);
     };
     fits(input, member, note, &mut findings);
@@ -260,7 +264,7 @@ pub fn finish(input: &Input<'_>, note: &Replacement) -> Result<Plan, Vec<Refusal
     };
     let mut steps = Numbered::default();
     finish_step(&from, member, (note, binary, before), &mut steps);
-    let why = "all members serve, and the list is the declared one: what was cut off is finished";
+    let why = "all members must be serving, with the declared member list, which completes the interrupted re-add";
     finish_at(&from, &note.to, (why, declared_well(&from)), &mut steps);
     let mut clients = rung::clients_of(input, &note.from, &steps.list);
     clients.push(FOR_CLIENTS.to_owned());
@@ -310,29 +314,30 @@ fn finish_step(
         settings,
     };
     let why = format!(
-        "a run ({}) was cut off while {name} left the cluster and joined it again with {}: what is left of that is done",
+        "run {} was interrupted while re-adding {name} with {}, so this step finishes the re-add",
         note.id.as_deref().unwrap_or("?"),
         note.to
     );
     steps.push(Action::Member(action), why, (before, after), Undo::NothingToUndo, takes);
 }
 
-/// A note came from a host: its paths are only used where they are those that were seen.
+/// Checks a marker against the member. It comes from a host, so its paths are used only if they match the observed
+/// ones.
 fn fits(input: &Input<'_>, member: &Surveyed<'_>, note: &Replacement, findings: &mut Findings) {
     let (Some(facts), Some((_, place, before))) = (member.facts(), note.readded()) else { return };
     let mut wrong = |what: &str| replacing::refuse_wrong(&[format!("{}: {what}", member.view.name)], findings);
     if place.data_dir != facts.data_dir.path || place.wal_dir.as_ref() != facts.data_dir.outer_wal_dir() {
-        wrong("the note speaks of another data directory than the one that is configured");
+        wrong("the data directory in the marker file differs from the configured one");
     }
     let store = format!("{}/", input.cluster.runtime.store());
     let is_known = |binary: &BinaryChange| {
         binary.path == facts.binary.path && [&binary.staged, &binary.kept].iter().all(|path| path.starts_with(&store))
     };
     if !place.binary.as_ref().is_some_and(is_known) {
-        wrong("the note speaks of other binaries than those that are configured, and kept");
+        wrong("the binary paths in the marker file differ from the configured and kept ones");
     }
     if before.peer_urls.is_empty() || !is_way_back(input.knowledge, note.to.minor(), note.from.minor()) {
-        wrong("the note does not say how a member is added again");
+        wrong("the marker file does not describe a valid re-add");
     }
 }
 
@@ -343,11 +348,11 @@ fn check_finish(survey: &Survey<'_>, member: &Surveyed<'_>, note: &Replacement, 
             Some(member.view),
             Words {
                 seen: format!(
-                    "{} is not found on its host, and a note says that it is being added again",
+                    "{} was not found on its host, but a marker file shows that it is being re-added",
                     member.view.name
                 ),
-                must: "the member that is added again is where it was".to_owned(),
-                fix: "see that its host can be reached, and what became of its unit or folder".to_owned(),
+                must: "a member that is being re-added must still be on its host".to_owned(),
+                fix: "check that its host is reachable, and what happened to its unit or directory".to_owned(),
             },
             None,
         );
@@ -355,7 +360,7 @@ fn check_finish(survey: &Survey<'_>, member: &Surveyed<'_>, note: &Replacement, 
     let others = || survey.members.iter().filter(|other| other.view.name != member.view.name);
     for other in others() {
         let seen = match other.etcd() {
-            None => Some("it does not answer".to_owned()),
+            None => Some("it does not respond".to_owned()),
             Some(etcd) => etcd.unhealthy.clone(),
         };
         let Some(seen) = seen else { continue };
@@ -364,8 +369,11 @@ fn check_finish(survey: &Survey<'_>, member: &Surveyed<'_>, note: &Replacement, 
             Some(other.view),
             Words {
                 seen: format!("{}: {seen}", other.view.name),
-                must: format!("all others are well while {} is added again: each of them is needed", member.view.name),
-                fix: "bring it up as it is (start it, see its log), then run this again".to_owned(),
+                must: format!(
+                    "all other members must be healthy while {} is re-added, because each is needed for quorum",
+                    member.view.name
+                ),
+                fix: "start it unchanged or check its log, then run this command again".to_owned(),
             },
             None,
         );
@@ -381,20 +389,24 @@ fn check_finish(survey: &Survey<'_>, member: &Surveyed<'_>, note: &Replacement, 
     }
 }
 
-/// Somebody has taken the others on meanwhile.
+/// Refuses to finish a re-add after the other members have been upgraded.
 fn refuse_too_late(member: &Surveyed<'_>, note: &Replacement, findings: &mut Findings) {
     let name = &member.view.name;
     findings.refuse(
         PlanRule::WayBackByAddingAgain,
         Some(member.view),
         Words {
-            seen: format!("{name} is being added again with {}, and no other member runs {}", note.to, note.to.minor()),
-            must: format!("another member runs {}: it keeps the cluster version where {} can join", note.to.minor(), note.to),
+            seen: format!("{name} is being re-added with {}, but no other member runs {}", note.to, note.to.minor()),
+            must: format!(
+                "another member must run {}, to keep the cluster version low enough for {} to join",
+                note.to.minor(),
+                note.to
+            ),
             fix: format!(
-                "by hand, with {from}: remove {name} from the list of members where it is listed, add it with its peer URLs, \
-                 put the binary of {from} in place, move its data directory aside, start it once with \
-                 --initial-cluster-state=existing and an --initial-cluster of all members; then remove the note \
-                 {data}.quorate-replacing",
+                "finish by hand on {from}: remove {name} from the member list if it is listed, add it with its peer \
+                 URLs, install the {from} binary, move its data directory aside, and start it once with \
+                 --initial-cluster-state=existing and an --initial-cluster of all members. Then delete the marker \
+                 file {data}.quorate-replacing",
                 from = note.from,
                 data = note.members.values().next().map_or("DATA", |place| place.data_dir.as_str()),
             ),

@@ -1,9 +1,10 @@
 //! Repairs members whose binary a package update or reinstall has replaced with an older one.
 //!
-//! The repair only puts the right file back. Everything else is planned by the ordinary planner, from an inventory in which the
-//! files are already repaired: a member that still runs needs no restart, and one that is down is started like any other.
+//! The repair only restores the right file. The regular planner plans everything else, from an inventory in which the
+//! files are already repaired: a running member needs no restart, and a stopped one is started like any other.
 //!
-//! A file that no package owns is not repaired. Its origin is unknown, so `binary-on-disk` refuses instead of overwriting it.
+//! A file that no package owns is not repaired. Its origin is unknown, so `binary-on-disk` refuses instead of
+//! overwriting it.
 
 use std::collections::BTreeSet;
 
@@ -34,7 +35,7 @@ struct Reverted<'a> {
     wanted: &'a Version,
 }
 
-/// The cluster version, if the binary of this member is too old to start in it. Only for a member that does not serve.
+/// Returns the cluster version, if the member is not serving and its binary is too old to start in that cluster.
 pub(crate) fn too_old_for(member: &Surveyed<'_>, survey: &Survey<'_>, knowledge: &Knowledge) -> Option<Minor> {
     let (Standing::Stopped { facts } | Standing::Silent { facts, .. }) = member.standing else { return None };
     let (found, cluster) = (facts.binary.version.as_ref()?.minor(), cluster_version(survey)?);
@@ -43,7 +44,7 @@ pub(crate) fn too_old_for(member: &Surveyed<'_>, survey: &Survey<'_>, knowledge:
     (found < cluster && !is_downgrading).then_some(cluster)
 }
 
-/// As the members report it or, when none serves, as their data records it.
+/// Returns the cluster version that the members report or, if none is serving, that their data records.
 fn cluster_version(survey: &Survey<'_>) -> Option<Minor> {
     if survey.anybody_serves() {
         return survey.agreed(|etcd| etcd.cluster_version.as_ref().map(Version::minor))?;
@@ -75,7 +76,7 @@ fn reverted<'a>(
         is_reverted.then_some(&etcd.server_version)?
     } else {
         let minor = too_old_for(&member, survey, knowledge)?;
-        // In a crash loop the old binary may be caught running. Any other silent process is a different problem.
+        // In a crash loop the old binary may be caught running. Any other unresponsive process is a different problem.
         let running = host.processes.iter().find(|process| process.is_declared_member);
         if running.and_then(|process| process.exe_sha256).is_some_and(|digest| digest != found_sha256) {
             return None;
@@ -96,12 +97,12 @@ fn reverted<'a>(
     })
 }
 
-/// The releases that the repairs need, by version and architecture.
+/// Returns the releases that the repairs need, by version and architecture.
 pub fn wanted_releases(cluster: &Cluster, inventory: &Inventory, knowledge: &Knowledge) -> BTreeSet<(Version, String)> {
     find(cluster, inventory, knowledge).iter().map(|one| (one.wanted.clone(), one.arch.to_owned())).collect()
 }
 
-/// The plan that `rest` makes, with the repairs in front of it.
+/// Returns the plan that `rest` makes, with the repair steps prepended.
 pub fn before(
     input: &Input<'_>,
     rest: impl FnOnce(&Input<'_>) -> Result<Plan, Vec<Refusal>>,
@@ -115,7 +116,7 @@ pub fn before(
         let pin = input.releases.iter().find(|pin| pin.version == *one.wanted && pin.arch == one.arch);
         let release = pin.and_then(|pin| Some((pin, pin.binaries.get("etcd")?.sha256)));
         match release {
-            // Not the package's file: the release itself is in place, and waits for a restart.
+            // The file is the release's binary, not the package's, and only awaits a restart.
             Some((_, sha256)) if sha256 == one.found_sha256 => continue,
             Some((pin, sha256)) => push_steps(input.cluster, one, pin, sha256, &mut steps),
             None => refuse_missing_release(input, one, &mut findings),
@@ -124,7 +125,7 @@ pub fn before(
         let sha256 = release.map(|(_, sha256)| sha256).or(one.member.running_sha256());
         mark_repaired(&mut repaired, one, sha256.unwrap_or(one.found_sha256));
     }
-    // An upgrade waits for the user to explain a stopped member. Here the cause is known.
+    // An upgrade normally refuses a member that is down for an unknown reason. Here the cause is known.
     let is_repaired = |member: Surveyed<'_>| reverted.iter().any(|one| one.member.view.name == member.view.name);
     let cut_off = input.cut_off || Survey::of(&repaired).stopped().all(is_repaired);
     let mut plan = match rest(&Input { inventory: &repaired, cut_off, ..*input }) {
@@ -169,7 +170,8 @@ fn push_steps(cluster: &Cluster, one: &Reverted<'_>, pin: &ReleasePin, sha256: S
         format!("the package {package} installed {found}, which cannot start in a {} cluster", wanted.minor())
     } else {
         format!(
-            "the package {package} installed {found}; {name} still runs {wanted}, and would lose it at its next start"
+            "the package {package} installed {found}; {name} still runs {wanted}, but would switch to that binary at \
+             its next start"
         )
     };
     let repair = BinaryRepair {
@@ -189,7 +191,7 @@ fn refuse_missing_release(input: &Input<'_>, one: &Reverted<'_>, findings: &mut 
     let words = Words {
         seen: releases::why_missing(input, one.wanted, one.arch),
         must: format!(
-            "etcd {} for linux-{} is available, to replace the binary of the package {}",
+            "etcd {} for linux-{} must be available, to replace the binary from the package {}",
             one.wanted, one.arch, one.package
         ),
         fix: releases::where_to_put_it(input).to_owned(),
@@ -197,7 +199,7 @@ fn refuse_missing_release(input: &Input<'_>, one: &Reverted<'_>, findings: &mut 
     findings.refuse(PlanRule::ReleaseAvailable, None, words, None);
 }
 
-/// Changes the inventory to what it will be after the repair.
+/// Updates the inventory to its state after the repair.
 fn mark_repaired(inventory: &mut Inventory, one: &Reverted<'_>, sha256: Sha256) {
     let Some(view) = inventory.members.iter_mut().find(|view| view.name == one.member.view.name) else { return };
     let Seen::Known(host) = &mut view.host else { return };
@@ -213,7 +215,7 @@ fn mark_repaired(inventory: &mut Inventory, one: &Reverted<'_>, sha256: Sha256) 
 
 fn prepend(plan: &mut Plan, steps: Vec<Step>, minor: Minor) {
     if plan.rungs.is_empty() {
-        let clients = vec!["nothing: no member is stopped".to_owned()];
+        let clients = vec!["no impact: no member is stopped".to_owned()];
         plan.rungs.push(Rung {
             from: Some(minor),
             to: minor,

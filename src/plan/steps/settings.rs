@@ -1,5 +1,5 @@
-//! Settings of members in a plan: what of them the new version does not accept becomes, where the spec allows it, and what
-//! was changed by an earlier run goes back.
+//! Plans changes to members' settings: rewriting options that the new version rejects, if the spec allows it, and
+//! reverting an earlier run's changes.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -17,7 +17,7 @@ use crate::settings::{Rewrite, Wanted, is_as_declared, live, rewrite};
 use crate::spec::model::{Cluster, SettingsPolicy};
 use crate::units::{MemberName, Sha256, Version};
 
-/// A member as its next start finds it, where that is not what its process was started with.
+/// Returns the member's facts with the options of its next start, if those differ from the running ones.
 pub fn at_start(facts: &MemberFacts) -> Cow<'_, MemberFacts> {
     match &facts.next_start {
         None => Cow::Borrowed(facts),
@@ -27,7 +27,7 @@ pub fn at_start(facts: &MemberFacts) -> Cow<'_, MemberFacts> {
     }
 }
 
-/// What the settings of a member that is not done become for the way's end.
+/// Returns the settings rewrite for the target version, for a member that still has to change.
 pub fn proposed(cluster: &Cluster, way: &Way, member: &Surveyed<'_>, knowledge: &Knowledge) -> Option<Rewrite> {
     let facts = member.facts().filter(|_| way.left.contains(&member.view.name))?;
     let runs = member.etcd().map(|etcd| &etcd.server_version);
@@ -44,25 +44,26 @@ pub fn proposed(cluster: &Cluster, way: &Way, member: &Surveyed<'_>, knowledge: 
     Some(crate::plan::checks::architecture::with_variable(rewritten, member, &way.to, knowledge))
 }
 
-/// Options that the spec declares, as far as a version knows them: on a climb others come later.
+/// Returns the declared options that version `to` recognizes. In a multi-version upgrade, the others are set on a later
+/// leg.
 pub fn declared(cluster: &Cluster, to: &Version, knowledge: &Knowledge) -> BTreeMap<String, String> {
     let may_be_set = |name: &str| knowledge.has_flag(name, to) && !is_place(name);
     let known = cluster.settings.iter().filter(|(name, _)| may_be_set(name));
     known.map(|(name, value)| (name.clone(), value.clone())).collect()
 }
 
-/// Whether a member runs with other options than those that the spec declares.
+/// Returns whether a member's options differ from the declared ones.
 pub fn differ(cluster: &Cluster, facts: &MemberFacts, knowledge: &Knowledge) -> bool {
     let differs = |(name, value): (&String, &String)| !is_as_declared(name, live(facts, name, knowledge), value);
     declared(cluster, &cluster.version, knowledge).iter().any(differs)
 }
 
-/// Whether an option says where data lies: what is there does not move with it.
+/// Returns whether the option sets a data location. Changing it does not move the existing data.
 pub fn is_place(option: &str) -> bool {
     option == "wal-dir"
 }
 
-/// Tells of members that run with other options than are declared, and are not restarted for them by this plan.
+/// Warns about members whose options differ from the declared ones and that this plan does not restart.
 pub fn tell_who_is_left(
     cluster: &Cluster,
     members: &[Surveyed<'_>],
@@ -76,14 +77,14 @@ pub fn tell_who_is_left(
     }
     for member in members.iter().filter(|member| is_left(member)).filter(differs) {
         let text = format!(
-            "{} does not have all options that the spec declares: `quorate apply`, once more after this, restarts it with them",
+            "{} lacks some of the declared options; run `quorate apply` again after this run to restart it with them",
             member.view.name
         );
         findings.warn(PlanRule::SettingsAsDeclared, Some(&member.view.name), text, None);
     }
 }
 
-/// Of the options that the spec declares, those that quorate cannot set for a member, each with the reason.
+/// Returns the declared options that quorate cannot set for a member, each with the reason.
 pub fn beyond_reach(cluster: &Cluster, member: &Surveyed<'_>, knowledge: &Knowledge) -> BTreeMap<String, String> {
     let Some(facts) = member.facts().filter(|facts| differ(cluster, facts, knowledge)) else { return BTreeMap::new() };
     let wanted = Wanted { declared: declared(cluster, &cluster.version, knowledge), ..Wanted::default() };
@@ -93,14 +94,14 @@ pub fn beyond_reach(cluster: &Cluster, member: &Surveyed<'_>, knowledge: &Knowle
     unfit.map(|unfit| (unfit.option, unfit.why)).collect()
 }
 
-/// What lets an older binary start where the cluster was at the higher end of the rung. A release that lacks it has no way there,
-/// and is refused for that.
+/// Returns the option that lets an older binary start in a cluster at the rung's higher version. A downgrade to a
+/// release that lacks it is refused elsewhere.
 pub fn to_bear(rung: &Rung, to: &Version, knowledge: &Knowledge) -> BTreeMap<String, String> {
     let option = rung.borne_by().filter(|option| knowledge.has_flag(option, to));
     option.map(|option| (option.to_owned(), "true".to_owned())).into_iter().collect()
 }
 
-/// Options that the rung demands of whoever holds keys of the v2 API.
+/// Returns the options that the rung requires if the cluster has v2 keys.
 pub fn to_set(etcd: Option<&EtcdFacts>, to: &Version, knowledge: &Knowledge) -> BTreeMap<String, String> {
     let Some(etcd) = etcd.filter(|etcd| etcd.v2_keys.is_some_and(|keys| keys > 0)) else { return BTreeMap::new() };
     let rung = knowledge.rung(etcd.server_version.minor(), to.minor());
@@ -112,7 +113,7 @@ pub fn to_set(etcd: Option<&EtcdFacts>, to: &Version, knowledge: &Knowledge) -> 
     demands.filter_map(|requirement| option(&requirement.check)).collect()
 }
 
-/// What a member is started with next, after what the spec allows to be rewritten.
+/// Returns the member's facts for its next start, after any rewrite that the spec allows.
 pub fn after<'a>(
     cluster: &Cluster,
     way: &Way,
@@ -127,7 +128,7 @@ pub fn after<'a>(
     Some(proposed.map_or(facts, |rewrite| Cow::Owned(rewrite.after)))
 }
 
-/// The same, where the spec allows it and there is something to change.
+/// Returns the settings change for the member, if the spec allows one and any is needed.
 pub fn change(cluster: &Cluster, way: &Way, member: &Surveyed<'_>, knowledge: &Knowledge) -> Option<SettingsChange> {
     match cluster.rollout.settings {
         SettingsPolicy::Keep => None,
@@ -135,8 +136,9 @@ pub fn change(cluster: &Cluster, way: &Way, member: &Surveyed<'_>, knowledge: &K
     }
 }
 
-/// The way back to what a member had with an older version, as far as its files are what was written then or since. A file that
-/// somebody else has changed since is left alone: whether the older version accepts it, its own parser says.
+/// Returns the change that restores the settings that a member had under version `to`. Only files that still match what
+/// quorate wrote are restored. A file that the user has edited since is left alone, and the older version's flag parser
+/// decides whether it is acceptable.
 pub fn back(member: &Surveyed<'_>, to: &Version) -> Option<SettingsChange> {
     let (facts, host) = (member.facts()?, member.host()?);
     let kept = kept_of(member, host);
@@ -146,9 +148,10 @@ pub fn back(member: &Surveyed<'_>, to: &Version) -> Option<SettingsChange> {
     Some(SettingsChange { files, args_before: at_start(facts).args.clone(), args })
 }
 
-/// What a member that is down needs to start on a binary which is not the declared one: a run was cut off between its binary and its files.
-/// They go back to what they were with that binary, or, where it never had it, on to what that takes. Files that do as they are stay: of
-/// what an earlier climb wrote, all may have held for the older version as well, and have served there since.
+/// Returns the settings change that a stopped member needs to start on a binary other than the declared one, after a
+/// run was interrupted between swapping the binary and rewriting the files. The files are restored to their state under
+/// that binary or, if the member never ran it, rewritten for it. Files that already work are left alone, because what
+/// an earlier upgrade wrote may be valid for the older version too and in use since.
 pub fn to_start(
     cluster: &Cluster,
     (member, survey): (&Surveyed<'_>, &Survey<'_>),
@@ -158,7 +161,7 @@ pub fn to_start(
     let back = back(member, version);
     let above = knowledge.next_minor(version.minor()).and_then(|next| knowledge.rung(version.minor(), next));
     let mut set = above.map(|rung| to_bear(rung, version, knowledge)).unwrap_or_default();
-    // Only a cluster that has come down needs it: then this member had it, or others have.
+    // Only a downgraded cluster needs the option. In that case this member had it, or other members have it.
     set.retain(|option, _| {
         back.iter().flat_map(SettingsChange::diff).any(|line| line.to_lowercase().replace('_', "-").contains(option))
             || survey.members.iter().filter_map(Surveyed::facts).any(|facts| facts.option(option).is_some())
@@ -170,7 +173,8 @@ pub fn to_start(
     back.or(fitted.change.filter(|_| cluster.rollout.settings == SettingsPolicy::Rewrite))
 }
 
-/// `change`, which was made for the files as they are, for what they are once `first` has brought their member up.
+/// Rebases `change`, which was computed for the current files, onto the files as they are after `first` has been
+/// applied.
 pub fn following(
     facts: &MemberFacts,
     first: &SettingsChange,
@@ -191,7 +195,7 @@ pub fn following(
     (!whole.files.is_empty()).then_some(SettingsChange { args: change.args, ..whole })
 }
 
-/// Back over one change after the other to what a file was when its member last ran that version.
+/// Walks back through the recorded edits to the file's content when its member last ran `version`.
 fn before_leaving<'k>(
     version: &Version,
     file: &SettingsFile,
@@ -207,20 +211,20 @@ fn before_leaving<'k>(
         if note.version < *version || (note.version == *version && note.binary_stayed) {
             break;
         }
-        // A note came from a host: what it says must lead from what was read to what it says.
+        // The record comes from a host, so its edit must apply cleanly to the content that was read.
         text = note.edit.reversed().apply(&text)?;
         first = Some(note);
     }
     let first = first.filter(|_| text != file.text)?;
-    // Somebody else has changed it in between.
+    // The user edited the file in between.
     if !leaves(first) && notes.iter().any(|note| leaves(note)) {
         return None;
     }
-    // A drop-in of quorate's own looks like any other; the note tells which it is.
+    // A drop-in that quorate created looks like any other, so take the kind from the record.
     Some((FileEdit { kind: first.edit.kind, ..FileEdit::of(file, &text).ok()? }, first))
 }
 
-/// What earlier runs have changed of a member, the newest first: ids of runs sort by time.
+/// Returns the recorded settings changes of a member, newest first. Run IDs sort by time.
 fn kept_of<'k>(member: &Surveyed<'_>, host: &'k HostFacts) -> Vec<&'k KeptSettings> {
     let mut kept: Vec<&KeptSettings> =
         host.kept_settings.iter().filter(|kept| kept.member == member.view.name).collect();
@@ -228,8 +232,8 @@ fn kept_of<'k>(member: &Surveyed<'_>, host: &'k HostFacts) -> Vec<&'k KeptSettin
     kept
 }
 
-/// What an earlier run has changed of a member that keeps its binary: it goes back where that does not start with it. Not to
-/// arguments that this version does not take.
+/// Returns the settings change that an earlier run made without changing the binary, so that it can be reverted if the
+/// member fails to start. Skips changes whose old arguments `version` rejects.
 pub fn written_alone(member: &Surveyed<'_>, version: &Version, knowledge: &Knowledge) -> Option<SettingsChange> {
     let ends = |name: &String| matches!(knowledge.flag_state(name, version), FlagState::Absent { .. });
     let fits = |args: &[String]| {
@@ -252,7 +256,7 @@ pub fn written_alone(member: &Surveyed<'_>, version: &Version, knowledge: &Knowl
     Some(SettingsChange { files, args_before, args: at_start(facts).args.clone() })
 }
 
-/// `change`, and with it what an earlier run has written already: all of it goes back when the binary of `old` does.
+/// Merges `change` with what an earlier run already wrote, so that rolling back to `old` reverts both.
 pub fn with_written_before(
     member: &Surveyed<'_>,
     old: &Version,
@@ -266,9 +270,9 @@ pub fn with_written_before(
     Some(SettingsChange { files, args_before: written.args_before, args: change.args })
 }
 
-/// The name of a file that is kept, beside the binary that it belonged to.
+/// Returns the name under which a settings file is kept, next to the binary that it belonged to.
 pub fn kept_name(member: &MemberName, edit: &FileEdit) -> String {
-    // New drop-ins were all empty before, so only their paths tell them apart.
+    // New drop-ins were all empty before, so only their paths distinguish them.
     let identity = if edit.before == Sha256::of(b"") { Sha256::of(edit.path.as_bytes()) } else { edit.before };
     let digest: String = identity.to_string().chars().take(16).collect();
     format!("settings.{member}.{digest}")

@@ -1,4 +1,4 @@
-//! Settle: the guides' wait after each member of a cluster with much v2 data.
+//! The wait that the upgrade guides recommend after each member of a cluster with a lot of v2 data.
 
 use crate::observe::inventory::{EtcdFacts, MemberFacts};
 use crate::plan::model::Gate;
@@ -6,14 +6,14 @@ use crate::plan::steps::upgrade::Ingredients;
 use crate::plan::survey::Surveyed;
 use crate::units::{Bytes, Span};
 
-/// How much v2 data a member holds, as the guides estimate it: the size of its newest raft snapshot. What was written since, and
-/// before the first one everything, is in the log still: what the keys themselves take counts where that is more.
+/// Estimates a member's v2 data as the guides do, by the size of its newest raft snapshot. Later writes, or all writes
+/// if there is no snapshot, are only in the WAL, so the size of the keys themselves is used if it is larger.
 pub fn v2_size(facts: &MemberFacts, etcd: Option<&EtcdFacts>) -> Option<Bytes> {
     let on_disk = facts.data_dir.newest_snap.as_ref().map(|snap| snap.size).or(facts.data_dir.log_size);
     on_disk.max(etcd.and_then(|etcd| etcd.v2_size))
 }
 
-/// The wait for this member, where the rung asks for one.
+/// Returns the wait for this member, if the rung needs one.
 pub fn gate(from: &Ingredients<'_>, member: &Surveyed<'_>) -> Option<Gate> {
     let rule = from.knowledge.timing().settle(&from.way.to).filter(|_| from.way.is_rung())?;
     let size = v2_size(member.facts()?, member.etcd())?;
@@ -21,7 +21,7 @@ pub fn gate(from: &Ingredients<'_>, member: &Surveyed<'_>) -> Option<Gate> {
     if !from.survey.serving().any(|(_, etcd)| etcd.v2_keys.is_some_and(|keys| keys > 0)) {
         return None;
     }
-    // What the spec sets stands for the guide's shorter wait; the longer one keeps its proportion.
+    // The spec's value replaces the guide's shorter wait. The longer wait is scaled in proportion.
     let declared = from.cluster.rollout.v2_settle;
     let span = if by_the_guide > rule.wait {
         let times = by_the_guide.duration().as_secs_f64() / rule.wait.duration().as_secs_f64().max(1.0);
@@ -32,7 +32,7 @@ pub fn gate(from: &Ingredients<'_>, member: &Surveyed<'_>) -> Option<Gate> {
     if span.is_zero() {
         return None;
     }
-    // The guide of this rung, where the rule has it.
+    // Cite this rung's guide, if the rule lists it.
     let guide = format!("upgrade_{}.", from.way.to.minor().to_string().replace('.', "_"));
     let sources: Vec<String> = rule.fact.sources.iter().map(ToString::to_string).collect();
     let source = sources.iter().find(|source| source.contains(&guide)).or(sources.first()).cloned().unwrap_or_default();

@@ -1,5 +1,5 @@
-//! Start: members that were made and are all down, started together; also the first time. Nothing empty is started beside data, or
-//! where somebody listens.
+//! Starts all members together, for a new cluster or one that is completely down. An empty member is never started next
+//! to members with data, or on a port that is in use.
 
 use std::collections::BTreeSet;
 
@@ -15,7 +15,7 @@ use crate::plan::{Creation, Input, create};
 use crate::spec::model::Cluster;
 use crate::units::{MemberName, Version};
 
-/// The plan that starts what was made.
+/// Plans the start of existing members.
 pub fn plan(input: &Input<'_>, survey: &Survey<'_>, mut findings: Findings) -> Result<Plan, Vec<Refusal>> {
     let absent: Vec<_> =
         survey.members.iter().filter(|member| matches!(member.standing, Standing::Absent { .. })).collect();
@@ -26,18 +26,19 @@ pub fn plan(input: &Input<'_>, survey: &Survey<'_>, mut findings: Findings) -> R
                 PlanRule::MemberFound,
                 Some(member.view),
                 Words {
-                    seen: "no folder, no process and no data directory of this member, while others have data"
+                    seen: "found no directory, process or data for this member, although other members have data"
                         .to_owned(),
-                    must: "a member of a cluster that exists is never made anew, empty".to_owned(),
-                    fix: "find its data; if it is lost for good, remove the member from the cluster and add a new one"
-                        .to_owned(),
+                    must: "a member of an existing cluster must not be recreated empty".to_owned(),
+                    fix: "find its data. If it is permanently lost, remove the member from the cluster and add a new \
+                         one"
+                    .to_owned(),
                 },
                 None,
             );
         }
         return Err(findings.refusals);
     }
-    // What the others hold tells it where nobody has looked since the creation.
+    // If no run has observed the cluster since its creation, the other members' data shows whether it has served.
     let has_served =
         || survey.members.iter().any(|member| member.facts().is_some_and(|facts| facts.data_dir.has_served));
     if has_data && (!matches!(input.creation, Creation::CutOff | Creation::Started) || has_served()) {
@@ -68,9 +69,14 @@ pub fn plan(input: &Input<'_>, survey: &Survey<'_>, mut findings: Findings) -> R
             PlanRule::ClusterAnswers,
             None,
             Words {
-                seen: format!("no member serves, and {}; {} is declared", others.join(", "), input.cluster.version),
-                must: "a cluster is upgraded while it serves: what it holds is checked before and after".to_owned(),
-                fix: "declare the version that is there, apply (that starts it), then raise the version".to_owned(),
+                seen: format!(
+                    "no member is serving, and {}, but the spec declares {}",
+                    others.join(", "),
+                    input.cluster.version
+                ),
+                must: "a cluster must be serving to be upgraded, so that its data can be checked before and after"
+                    .to_owned(),
+                fix: "declare the installed version and apply to start the cluster, then raise the version".to_owned(),
             },
             None,
         );
@@ -86,7 +92,7 @@ pub fn plan(input: &Input<'_>, survey: &Survey<'_>, mut findings: Findings) -> R
     if !findings.refusals.is_empty() {
         return Err(findings.refusals);
     }
-    findings.pass(PlanRule::MembersMade, "every member is there as declared; none serves");
+    findings.pass(PlanRule::MembersMade, "every member exists as declared, and none is serving");
     settings::tell_who_is_left(input.cluster, &survey.members, |_| has_data, input.knowledge, &mut findings);
     let version = lowest.as_ref().or(above.as_ref()).unwrap_or(&input.cluster.version);
     if let Some(above) = &above {
@@ -94,28 +100,29 @@ pub fn plan(input: &Input<'_>, survey: &Survey<'_>, mut findings: Findings) -> R
             PlanRule::MembersAbove,
             None,
             format!(
-                "all members are on {above}, and {} is declared: they are started as they are, and then `quorate apply` \
-                 goes down",
+                "all members are on {above}, but the spec declares {}. They are started unchanged; run `quorate \
+                 apply` again to downgrade",
                 input.cluster.version
             ),
             None,
         );
     }
     if lowest.is_some() {
-        let each: Vec<_> = binaries.iter().map(|(view, version)| format!("{} is {version}", view.name)).collect();
+        let each: Vec<_> = binaries.iter().map(|(view, version)| format!("{} is on {version}", view.name)).collect();
         findings.warn(
             PlanRule::MembersOfTwoMinors,
             None,
             format!(
-                "{}: a run between the two was cut off; all are started as they are, and then `quorate apply` goes on, \
-                 or `quorate rollback` goes back",
+                "{}, so a run between the two versions was interrupted. All members are started unchanged; then \
+                 continue with `quorate apply`, or revert with `quorate rollback`",
                 each.join(", ")
             ),
             None,
         );
     }
     let mut steps = steps(input, survey, version);
-    // Between two minors nothing is finished by it, and the cluster version is not waited for: what it is only they can tell.
+    // Between two versions, starting the members does not finish a rung. Do not wait for the cluster version, which is
+    // unknown until they are serving.
     steps.retain(|step| above.is_none() && lowest.is_none() || !matches!(step.action, Action::Finish { .. }));
     let mut plan = create::assemble(input, survey, findings, steps, Vec::new());
     plan.summary.to = version.clone();
@@ -133,8 +140,8 @@ fn start_of_existing(mut plan: Plan) -> Plan {
         for step in &mut rung.steps {
             if let Action::StartTogether { .. } = step.action {
                 step.why =
-                    "no member serves, and all have their data: they need each other for it, so those that are down \
-                            are started at once"
+                    "no member is serving, and all have their data; the stopped members start together because they \
+                     need each other for quorum"
                         .to_owned();
             }
         }
@@ -153,7 +160,7 @@ pub fn steps(input: &Input<'_>, survey: &Survey<'_>, version: &Version) -> Vec<S
     ];
     let start = create::step(
         Action::StartTogether { members: names.clone() },
-        "members of a new cluster wait for each other: they are started at once".to_owned(),
+        "the members of a new cluster wait for each other, so they start together".to_owned(),
         runs_its_binary(input, survey).chain(well).collect(),
         Undo::StopAgain,
         estimate::START,
@@ -161,7 +168,7 @@ pub fn steps(input: &Input<'_>, survey: &Survey<'_>, version: &Version) -> Vec<S
     let minor = version.minor();
     let finish = create::step(
         Action::Finish { version: version.clone(), minor },
-        "the cluster version is decided, on every member".to_owned(),
+        "every member must report the cluster version".to_owned(),
         vec![Gate::ClusterVersion { minor, within: rollout.version_timeout }],
         Undo::NothingToUndo,
         estimate::VERSION_MOVES,
@@ -169,7 +176,7 @@ pub fn steps(input: &Input<'_>, survey: &Survey<'_>, version: &Version) -> Vec<S
     vec![start, finish]
 }
 
-/// One whose process has ended is told at once, and not waited for.
+/// Returns a version gate for each member, so that a process that exits is reported at once instead of timing out.
 fn runs_its_binary<'a>(input: &'a Input<'_>, survey: &'a Survey<'_>) -> impl Iterator<Item = Gate> + 'a {
     survey.members.iter().filter_map(move |member| {
         let (version, sha256) = match member.facts() {
@@ -185,8 +192,8 @@ fn runs_its_binary<'a>(input: &'a Input<'_>, survey: &'a Survey<'_>) -> impl Ite
     })
 }
 
-/// Of members that are all down, on two releases of one minor, or of one and the next: what a run between the two leaves behind when
-/// their hosts go. The cluster is at the lower one.
+/// Returns the lowest release, if the stopped members are on different releases of the same or adjacent minor versions.
+/// A run leaves that state if the hosts go down partway through it. The cluster is at the lower version.
 fn lowest_of_several(survey: &Survey<'_>, knowledge: &Knowledge) -> Option<Version> {
     let versions: BTreeSet<&Version> =
         survey.members.iter().filter_map(|member| member.facts()?.binary.version.as_ref()).collect();
@@ -196,8 +203,8 @@ fn lowest_of_several(survey: &Survey<'_>, knowledge: &Knowledge) -> Option<Versi
     (is_next || is_patch).then(|| (*lowest).clone())
 }
 
-/// Of members that are all down and all on one release, that release, where it is of the minor above the declared one and etcd has
-/// a way down: before it was begun, or in its middle, the hosts went.
+/// Returns the release of the stopped members, if all have the same one, it is one minor version above the declared
+/// one, and etcd supports that downgrade. The hosts went down before or during the downgrade.
 fn one_minor_above(survey: &Survey<'_>, input: &Input<'_>) -> Option<Version> {
     let mut versions = survey.members.iter().map(|member| member.facts()?.binary.version.as_ref());
     let first = versions.next()??;
@@ -206,9 +213,8 @@ fn one_minor_above(survey: &Survey<'_>, input: &Input<'_>) -> Option<Version> {
     (is_one && rung.from == input.cluster.version.minor()).then(|| first.clone())
 }
 
-/// Nothing is created where members have data: a cluster that is down as a whole is started.
-/// Members that are there and hold nothing, beside others that hold data: only in a creation that was cut off were they never
-/// started. Else they have lost theirs: started empty, with the votes of others like them, they would be a new cluster.
+/// Refuses to start empty members next to members with data. Only after an interrupted creation can they simply never
+/// have started. Otherwise they have lost their data, and several of them started empty could form a new cluster.
 fn refuse_lost_data(survey: &Survey<'_>, findings: &mut Findings) {
     for member in &survey.members {
         let Standing::NeverStarted { facts } = member.standing else { continue };
@@ -217,13 +223,13 @@ fn refuse_lost_data(survey: &Survey<'_>, findings: &mut Findings) {
             Some(member.view),
             Words {
                 seen: format!(
-                    "its data directory {} holds nothing, while others have data and no member serves; nothing says that it was \
-                     never started",
+                    "its data directory {} is empty, while other members have data and none is serving; there is no \
+                     record that it never started",
                     facts.data_dir.path
                 ),
-                must: "a member of a cluster that exists is never started empty".to_owned(),
-                fix: "find its data; where that is lost on a minority, start the others by hand, then remove the member \
-                      from the cluster and add a new one; else `quorate restore BACKUP`"
+                must: "a member of an existing cluster must not be started empty".to_owned(),
+                fix: "find its data. If only a minority has lost its data, start the other members by hand, then \
+                     remove this member from the cluster and add a new one. Otherwise run `quorate restore BACKUP`"
                     .to_owned(),
             },
             None,
@@ -231,10 +237,10 @@ fn refuse_lost_data(survey: &Survey<'_>, findings: &mut Findings) {
     }
 }
 
-/// Who is started for the first time finds its ports free. What listens there may be the very cluster that is meant, under
-/// another folder or unit than the spec names: beside it, or in its place, there would be a new, empty one.
+/// Checks that the ports of members that start for the first time are free. A listener may be the intended cluster, in
+/// a different directory or unit than the spec sets, and would end up next to a new, empty one or be replaced by it.
 pub fn ports_free(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Findings) {
-    // What is adopted was started by others.
+    // Adopted members are never started for the first time by quorate.
     if !cluster.runtime.is_managed() {
         return;
     }
@@ -249,11 +255,12 @@ pub fn ports_free(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Finding
                 PlanRule::PortsFree,
                 Some(member.view),
                 Words {
-                    seen: format!("somebody listens on port {port}, where its {what} URL is to be ({url})"),
-                    must: "the ports of a member that is started for the first time are free".to_owned(),
+                    seen: format!("port {port} is in use, but the member's {what} URL needs it ({url})"),
+                    must: "the ports of a new member must be free".to_owned(),
                     fix: format!(
-                        "see who it is (`ss -ltnp sport = :{port}` there): if it is the cluster that is meant, name its \
-                         folder or unit in the `runtime` block; else give the member other URLs"
+                        "identify the listener with `ss -ltnp sport = :{port}` on that host. If it is the intended \
+                         cluster, set its directory or unit in the `runtime` block. Otherwise give the member \
+                         different URLs"
                     ),
                 },
                 None,

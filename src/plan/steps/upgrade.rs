@@ -1,4 +1,4 @@
-//! Upgrade: the steps of one rung, in order.
+//! The steps of one rung, in order.
 
 use std::collections::BTreeMap;
 
@@ -26,26 +26,26 @@ use crate::plan::survey::{Standing, Survey, Surveyed};
 use crate::spec::model::{Cluster, Toggle};
 use crate::units::{Bytes, MemberName, RaftIndex, Sha256, Span, Version};
 
-/// How near to the leader's raft index a restarted member must be before the next one is stopped. Smaller than the
-/// distance at which etcd would send a snapshot instead of entries, and more than a busy cluster moves between two looks.
+/// How close to the leader's raft index a restarted member must be before the next one is stopped. This is below the
+/// lag at which etcd sends a snapshot instead of entries, and above what a busy cluster advances between two polls.
 pub const CAUGHT_UP_ENTRIES: RaftIndex = RaftIndex(500);
 
-/// Milliseconds that a look of the leader at a downgrade may take beyond its interval.
+/// The milliseconds by which the leader's periodic downgrade check may exceed its interval.
 const MARGIN_OF_A_LOOK: u64 = 1_000;
 
-/// Everything that the steps are made from.
+/// The inputs that the steps are built from.
 pub struct Ingredients<'a> {
     pub cluster: &'a Cluster,
     pub survey: &'a Survey<'a>,
     pub knowledge: &'a Knowledge,
     pub way: &'a Way,
-    /// The target's release, by architecture.
+    /// The target release, by architecture.
     pub releases: &'a BTreeMap<String, &'a ReleasePin>,
-    /// Whether members that are changed leave a rollback point.
+    /// Whether each changed member takes a rollback point.
     pub leaves_points: Toggle,
 }
 
-/// The steps of the rung.
+/// Returns the steps of the rung.
 pub fn steps(from: &Ingredients<'_>) -> Vec<Step> {
     let mut steps = Numbered::default();
     let to_change = order(from);
@@ -67,7 +67,7 @@ pub fn steps(from: &Ingredients<'_>) -> Vec<Step> {
         }
         backup(from, &mut steps);
         if let Some(deletion) = v2_content::deletion(from) {
-            let why = "the spec gives them up (v2_content = \"delete\"); the backup before this holds them".to_owned();
+            let why = "the spec sets v2_content = \"delete\", and the preceding backup contains the keys".to_owned();
             steps.push(deletion, why, (all_well(from), all_well(from)), Undo::RestoreBackup, estimate::SHORT);
         }
     }
@@ -82,7 +82,7 @@ pub fn steps(from: &Ingredients<'_>) -> Vec<Step> {
     steps.list
 }
 
-/// Steps, numbered as they come.
+/// A list of steps that are numbered as they are added.
 #[derive(Default)]
 pub struct Numbered {
     pub list: Vec<Step>,
@@ -96,8 +96,7 @@ impl Numbered {
     }
 }
 
-/// Members whose binary is to be changed: those that are down first, then followers in the order of the spec, the leader
-/// last.
+/// Returns the members whose binary changes, in order: stopped members, followers in spec order, then the leader.
 fn order<'a>(from: &Ingredients<'a>) -> Vec<Surveyed<'a>> {
     let leader = from.survey.leader();
     let mut members: Vec<_> =
@@ -110,7 +109,7 @@ fn order<'a>(from: &Ingredients<'a>) -> Vec<Surveyed<'a>> {
     members
 }
 
-/// As it stands when the plan is made.
+/// Returns the member's role at planning time.
 fn role(member: &Surveyed<'_>, leader: Option<&MemberName>) -> Role {
     match member.standing {
         Standing::Serving { .. } if leader == Some(&member.view.name) => Role::Leader,
@@ -119,13 +118,14 @@ fn role(member: &Surveyed<'_>, leader: Option<&MemberName>) -> Role {
     }
 }
 
-/// Whether the plan puts a binary in place of the member's: not where it only has to be started.
+/// Returns whether the plan replaces the member's binary, as opposed to only starting it.
 pub fn is_to_change(member: &Surveyed<'_>, way: &Way) -> bool {
     let only_to_start = bring_up::stopped(member).is_some_and(|(_, version, _)| *version == way.to);
     way.left.contains(&member.view.name) && !only_to_start
 }
 
-/// Whether a member runs the target already, from its own file: it is restarted for other options, and its binary stays.
+/// Returns whether the member already runs the target from its own binary, so that it is restarted only to change
+/// options.
 fn keeps_its_binary(member: &Surveyed<'_>, way: &Way) -> bool {
     target::runs(member, &way.to)
 }
@@ -141,15 +141,15 @@ fn stage(from: &Ingredients<'_>, members: &[MemberName], steps: &mut Numbered) {
     });
     let restarts = members.iter().filter_map(|name| from.survey.member(name));
     let why = if restarts.into_iter().all(|member| keeps_its_binary(member, from.way)) {
-        "no binary is changed: its parser reads the options that members get"
+        "no binary changes, but the release's flag parser is needed to test the new options"
     } else if staged {
-        "the release is on all hosts already; its digests are checked again"
+        "the release is already on all hosts, and its digests are verified again"
     } else {
-        "the new binaries are on all hosts, checked, before anything is stopped"
+        "the new binaries are staged and verified on all hosts before any member is stopped"
     };
     let for_backup = backup::action(from.cluster, from.survey, from.knowledge, backup::tools(from.cluster, from.way))
         .and_then(|action| backup::host_program(&action));
-    // People work on the hosts of members that quorate made: they have the tools of what runs there.
+    // Hosts of members that quorate created also get the matching tools, for operators to use.
     let tools = if from.cluster.runtime.is_managed() {
         create::programs(from.releases.values().copied())
     } else {
@@ -169,7 +169,7 @@ fn stage(from: &Ingredients<'_>, members: &[MemberName], steps: &mut Numbered) {
     );
 }
 
-/// What a release takes on a host's disk.
+/// Returns the disk space that a release takes on a host.
 pub fn release_size(pin: &ReleasePin) -> Bytes {
     Bytes(pin.binaries.values().fold(0, |sum, binary| sum.saturating_add(binary.size.0)))
 }
@@ -177,7 +177,7 @@ pub fn release_size(pin: &ReleasePin) -> Bytes {
 fn preflight(from: &Ingredients<'_>, members: &[MemberName], steps: &mut Numbered) {
     steps.push(
         Action::Preflight { version: from.way.to.clone(), members: members.to_vec() },
-        "a binary that does not accept a member's arguments is found while all members run".to_owned(),
+        "finds arguments that the binary rejects while all members are still running".to_owned(),
         (Vec::new(), Vec::new()),
         Undo::NothingToUndo,
         Span::from_secs(1),
@@ -199,17 +199,19 @@ fn prepare(from: &Ingredients<'_>, to_change: &[Surveyed<'_>], steps: &mut Numbe
     }
     steps.push(
         Action::Prepare { members },
-        "the way back is there before a step is taken; and while a member is down, its swap is one rename".to_owned(),
+        "the old binary is kept for a rollback, and the swap is a single rename while the member is down".to_owned(),
         (Vec::new(), Vec::new()),
         Undo::NothingToUndo,
         Span::from_secs(1),
     );
 }
 
-/// After all that may still be refused, and before the backup, which then holds a database that was written.
+/// Adds the first v3 write. It comes after every step that may still refuse, and before the backup, so that the backup
+/// includes it.
 fn first_write(from: &Ingredients<'_>, steps: &mut Numbered) {
     let Some(needed) = first_write::needed(from.knowledge, from.way, from.survey) else { return };
-    let why = format!("nothing was ever written through the v3 API: {} would not bear that", from.way.to);
+    let why =
+        format!("nothing has ever been written through the v3 API, and {} would fail on such a database", from.way.to);
     steps.push(
         Action::FirstWrite(needed),
         why,
@@ -219,16 +221,19 @@ fn first_write(from: &Ingredients<'_>, steps: &mut Numbered) {
     );
 }
 
-/// After all that may still be refused, and before the backup: it takes its time.
+/// Adds the raft snapshot step. It is slow, so it comes after every step that may still refuse, and before the backup.
 fn take_raft_snapshots(from: &Ingredients<'_>, to_change: &[Surveyed<'_>], steps: &mut Numbered) {
     let Some(needed) = raft_snapshots::needed(from.knowledge, from.way, from.survey, to_change) else {
         return;
     };
     let (estimate, to) = (raft_snapshots::estimate(&needed), &from.way.to);
     let why = match needed.v2_keys {
-        V2KeysInSnapshot::Refused => format!("{to} exits at startup if the WAL holds v2 entries that it cannot replay"),
+        V2KeysInSnapshot::Refused => {
+            format!("{to} exits at startup if the WAL contains v2 entries that it cannot replay")
+        }
         V2KeysInSnapshot::Kept => format!(
-            "the logs of these members go back further than {to} can follow: it would come up, and serve no v3 API"
+            "these members' WALs start in a version too old for {to} to replay, so it would start without serving \
+             the v3 API"
         ),
     };
     steps.push(Action::TakeRaftSnapshots(needed), why, (all_well(from), all_well(from)), Undo::NothingToUndo, estimate);
@@ -236,8 +241,8 @@ fn take_raft_snapshots(from: &Ingredients<'_>, to_change: &[Surveyed<'_>], steps
 
 fn compare(moment: Moment, from: &Ingredients<'_>, steps: &mut Numbered) {
     let why = match moment {
-        Moment::BeforeFirstStop => "members that differ already are found before one is stopped",
-        Moment::AtTheEnd => "all members hold the same data",
+        Moment::BeforeFirstStop => "finds existing inconsistencies between members before any is stopped",
+        Moment::AtTheEnd => "all members must hold the same data",
     };
     let size = from.survey.serving().filter_map(|(_, etcd)| etcd.db_size).max().unwrap_or_default();
     steps.push(
@@ -257,22 +262,23 @@ fn backup(from: &Ingredients<'_>, steps: &mut Numbered) {
     let estimate = backup::estimate(&action, from.survey);
     steps.push(
         Action::Backup(action),
-        "nothing that was acknowledged is lost, whatever comes: the backup is verified before the first stop"
-            .to_owned(),
+        "the backup protects all acknowledged writes, and is verified before any member is stopped".to_owned(),
         (all_well(from), Vec::new()),
         Undo::NothingToUndo,
         estimate,
     );
 }
 
-/// Down: to go down, before the first member gets the older binary. Up again: not to, before the cluster version can follow.
+/// Adds the step that enables a downgrade before the first member gets the older binary, or cancels one so that the
+/// cluster version can advance again.
 fn tell_etcd(from: &Ingredients<'_>, steps: &mut Numbered) {
     let way = from.way;
     let within = from.cluster.rollout.version_timeout;
     if way.goes_down() && way.cluster_version_behind && borne_by(from).is_none() {
         let to = way.to.minor();
         let why = format!(
-            "the cluster version comes down first, while all members run {}: else a {to} binary would end at its start",
+            "the cluster version is lowered first, while all members run {}, because a {to} binary would otherwise \
+             exit at startup",
             way.live_minor()
         );
         let mut after = all_well(from);
@@ -282,24 +288,27 @@ fn tell_etcd(from: &Ingredients<'_>, steps: &mut Numbered) {
         steps.push(action, why, (all_well(from), after), Undo::CancelDowngrade, estimate::VERSION_MOVES);
     } else if let Some(to) = way.told_down_to.filter(|_| way.cancels()) {
         let why = format!(
-            "etcd was told to go down to {to}: as long as that holds, the cluster version stays there, whatever members run"
+            "a downgrade to {to} is enabled, which holds the cluster version there whichever version the members run"
         );
         let action =
             Action::CancelDowngrade(DowngradeOrder { to, fact: descent::fact_of_way_down(from.knowledge, to), within });
-        // It may have come down before it was cancelled: nobody is taken two minors above it.
+        // The cluster version may have dropped before the cancellation. Wait for it to recover, so that no member ends
+        // up two minor versions above it.
         let mut after = all_well(from);
         after.push(Gate::ClusterVersion { minor: way.live_minor(), within });
         steps.push(action, why, (all_well(from), after), Undo::EnableDowngrade, estimate::SHORT);
     }
 }
 
-/// What lets an older binary start: of the cluster as a whole, and of the storage of each member that is above it.
+/// Returns the gates that an older binary needs to start: the cluster version, and the storage version of each newer
+/// member.
 fn ready_to_go_down(from: &Ingredients<'_>) -> [Gate; 2] {
     let (minor, within) = (from.way.to.minor(), from.cluster.rollout.version_timeout);
     [Gate::ClusterVersion { minor, within }, Gate::StorageReadable { minor, within }]
 }
 
-/// The option by which the older binaries of a way down bear the cluster version, where it does not come down before them.
+/// Returns the option that lets the older binary accept the newer cluster version, in a downgrade that does not lower
+/// the cluster version first.
 fn borne_by<'a>(from: &Ingredients<'a>) -> Option<&'a str> {
     from.way.rung(from.knowledge).filter(|_| from.way.goes_down())?.borne_by()
 }
@@ -312,11 +321,11 @@ fn member_step(from: &Ingredients<'_>, member: &Surveyed<'_>, is_first: bool, st
     let Some(new) = from.releases.get(&host.arch).and_then(|pin| pin.binaries.get("etcd")) else {
         return;
     };
-    // Whoever built it: a restart for other options brings no other binary.
+    // A restart that only changes options keeps the member's binary, even if it is a custom build.
     let own = member.running_sha256().or(facts.binary.sha256).filter(|_| keeps_its_binary(member, from.way));
     let new_sha256 = own.unwrap_or(new.sha256);
     let name = member.view.name.clone();
-    // Who is down was brought up by a step of its own, before this one.
+    // A stopped member has been started by an earlier step.
     let role = match role(member, leader) {
         Role::Down => Role::Follower,
         role => role,
@@ -343,7 +352,7 @@ fn member_step(from: &Ingredients<'_>, member: &Surveyed<'_>, is_first: bool, st
     let mut after = served_gates(from, &name, to, new_sha256);
     after.extend(all_well(from));
     if borne_by(from).is_some() {
-        // The leader's word that an earlier downgrade is over is one that the older version panics on.
+        // Older etcd panics on the leader's entry that finishes an earlier downgrade, so wait for that entry first.
         let may_come = is_first && from.way.cluster_version_behind;
         before.extend(until_etcd_ends_it(from, &from.way.from).filter(|_| may_come).map(|span| Gate::Soak { span }));
         after.push(Gate::ClusterVersion { minor: to.minor(), within: rollout.version_timeout });
@@ -357,15 +366,15 @@ fn member_step(from: &Ingredients<'_>, member: &Surveyed<'_>, is_first: bool, st
         after.push(Gate::Soak { span: rollout.soak });
     }
     let mut why = match role {
-        Role::Leader => "the leader goes last: one change of leadership, not several".to_owned(),
-        Role::Follower | Role::Down => "a follower: stopping it costs no election".to_owned(),
+        Role::Leader => "the leader goes last, so leadership changes only once".to_owned(),
+        Role::Follower | Role::Down => "stopping a follower does not cause an election".to_owned(),
     };
     if let (Some(running), Some(file)) = (member.running_sha256(), facts.binary.sha256)
         && running != file
     {
-        let is = facts.binary.version.as_ref().map_or_else(|| "another binary".to_owned(), ToString::to_string);
+        let is = facts.binary.version.as_ref().map_or_else(|| "a different binary".to_owned(), ToString::to_string);
         why.push_str(&format!(
-            "; somebody has replaced its binary while it ran: {} is {is} by now, the process still runs {runs}",
+            "; its binary was replaced while it was running: {} is now {is}, but the process still runs {runs}",
             binary.path
         ));
     }
@@ -387,7 +396,7 @@ fn member_step(from: &Ingredients<'_>, member: &Surveyed<'_>, is_first: bool, st
     steps.push(Action::Member(action), why, (before, after), undo, estimate);
 }
 
-/// Where a swap of the binary is no way back, the step says which is.
+/// Attaches a re-add to the action, if swapping the binary back cannot roll the member back.
 pub fn with_way_back(from: &Ingredients<'_>, member: &Surveyed<'_>, action: MemberAction) -> MemberAction {
     let by_readding = readd::is_way_back(from.knowledge, action.from.minor(), action.to.minor());
     let back = || readd::Back {
@@ -400,7 +409,7 @@ pub fn with_way_back(from: &Ingredients<'_>, member: &Surveyed<'_>, action: Memb
     MemberAction { readd, ..action }
 }
 
-/// What a member runs, or, if it is down, what its file is.
+/// Returns the member's running version, or its installed version if it is down.
 fn running_version(member: &Surveyed<'_>, from: &Ingredients<'_>) -> Version {
     member
         .etcd()
@@ -431,14 +440,15 @@ fn operations(
     }
     let swap = (!file_is_new).then_some(Operation::SwapBinary);
     let rewrite = settings.map(|_| Operation::RewriteSettings);
-    // What is cut off between the two is seen by an option that the binary in place does not know; an option that it lacks is not.
+    // Order the two so that an interruption between them is detectable: an option that the installed binary does not
+    // recognize is noticed, but a missing one is not.
     let (first, then) = if borne_by(from).is_some() { (rewrite, swap) } else { (swap, rewrite) };
     operations.extend(first.into_iter().chain(then));
     operations.push(start);
     operations
 }
 
-/// What a version can do about leadership before it is stopped.
+/// Returns how a version transfers leadership before it stops.
 pub fn hand_over(features: &Features) -> HandOver {
     if features.has(Feature::MoveLeader) {
         HandOver::MoveLeader
@@ -449,7 +459,7 @@ pub fn hand_over(features: &Features) -> HandOver {
     }
 }
 
-/// The gates that hold of the cluster as a whole between two steps.
+/// Returns the cluster-wide gates that must pass between steps.
 pub fn all_well(from: &Ingredients<'_>) -> Vec<Gate> {
     let within = from.cluster.rollout.gate_timeout;
     let members = member_list(from);
@@ -460,7 +470,7 @@ fn member_list(from: &Ingredients<'_>) -> ListedMembers {
     from.survey.serving().next().map(|(_, etcd)| etcd.members.clone()).unwrap_or_default()
 }
 
-/// That one member serves what it should, and has caught up.
+/// Returns the gates that check that a member runs the expected binary and has caught up.
 pub fn served_gates(from: &Ingredients<'_>, name: &MemberName, version: &Version, sha256: Sha256) -> Vec<Gate> {
     let rollout = &from.cluster.rollout;
     vec![
@@ -474,12 +484,12 @@ fn finish(from: &Ingredients<'_>, steps: &mut Numbered) {
     after.push(Gate::ClusterVersion { minor: from.way.to.minor(), within: from.cluster.rollout.version_timeout });
     after.extend(until_etcd_ends_it(from, &from.way.to).map(|span| Gate::Soak { span }));
     let why = if from.way.goes_down() {
-        "every member runs the lower version: that, and not that etcd says so, is what completes the way down"
+        "the downgrade is complete when every member runs the lower version, regardless of etcd's downgrade status"
     } else if from.way.cluster_version_behind || from.way.cancels() {
-        "the upgrade counts when the cluster version has moved on every member: until then the cluster speaks the \
-         older version"
+        "the upgrade is complete when every member reports the new cluster version; until then the cluster uses the \
+         older protocol"
     } else {
-        "all members serve, and the list of members is as it was"
+        "all members must be serving, with an unchanged member list"
     };
     steps.push(
         Action::Finish { version: from.way.to.clone(), minor: from.way.to.minor() },
@@ -494,8 +504,9 @@ fn finish(from: &Ingredients<'_>, steps: &mut Numbered) {
     );
 }
 
-/// On the way down: until the leader, which runs this release, has looked once more, and ended the downgrade. 3.5 does not tell
-/// whether it has; who went up again before would find the cluster version held down.
+/// In a downgrade, returns the time until a leader on `release` has run its next periodic check and ended the
+/// downgrade. 3.5 does not report whether it has, and an upgrade started earlier would find the cluster version held
+/// back.
 fn until_etcd_ends_it(from: &Ingredients<'_>, release: &Version) -> Option<Span> {
     const OPTIONS: [&str; 2] = ["downgrade-check-time", "experimental-downgrade-check-time"];
     if !from.way.goes_down() {
@@ -511,7 +522,7 @@ fn until_etcd_ends_it(from: &Ingredients<'_>, release: &Version) -> Option<Span>
     Some(Span::from_millis(millis.saturating_add(MARGIN_OF_A_LOOK)))
 }
 
-/// The end at another version than the way's, and what else holds then.
+/// Adds a final step with the given gates, for a version other than the transition's target.
 pub fn finish_at(from: &Ingredients<'_>, version: &Version, (why, well): (&str, Vec<Gate>), steps: &mut Numbered) {
     let mut after = well;
     after.push(Gate::ClusterVersion { minor: version.minor(), within: from.cluster.rollout.version_timeout });

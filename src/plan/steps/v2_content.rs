@@ -1,5 +1,6 @@
-//! Keys of the v2 API before a minor that has none: where the spec gives them up, they are deleted after a backup that holds
-//! them, and the members are restarted without that API, on the release that they run. The rung follows as a run of its own.
+//! Retires the v2 API before a minor version that lacks it. If the spec allows it, the v2 keys are backed up and
+//! deleted, and the members are restarted on their current release with the API disabled. The rung then follows as a
+//! separate run.
 
 use std::collections::BTreeSet;
 
@@ -15,7 +16,7 @@ use crate::plan::survey::{Survey, Surveyed};
 use crate::spec::model::{Cluster, SettingsPolicy, V2Content};
 use crate::units::{Minor, Version};
 
-/// The option by which members serve the API that `to` does not have, where the rung from `minor` demands that it is off.
+/// Returns the option that enables the v2 API, if the rung from `minor` to `to` requires it to be off.
 pub fn option_of_api<'k>(knowledge: &'k Knowledge, minor: Minor, to: &Version) -> Option<&'k str> {
     let rung = knowledge.rung(minor, to.minor())?;
     let demands = || rung.requirements.iter().filter(|demand| demand.targets.contains(to)).map(|demand| &demand.check);
@@ -24,7 +25,7 @@ pub fn option_of_api<'k>(knowledge: &'k Knowledge, minor: Minor, to: &Version) -
     (goes_off && demands().any(|check| matches!(check, Check::NoV2Content {}))).then_some(serves)
 }
 
-/// Who has such keys was told to set it when the API went off by default.
+/// Returns the option that enables the v2 API: the one that v2 users had to set when the API became off by default.
 pub(in crate::plan) fn option_that_serves(knowledge: &Knowledge) -> Option<&str> {
     let all = knowledge.rungs().iter().flat_map(|rung| &rung.requirements);
     all.map(|demand| &demand.check).find_map(|check| match check {
@@ -33,26 +34,26 @@ pub(in crate::plan) fn option_that_serves(knowledge: &Knowledge) -> Option<&str>
     })
 }
 
-/// Whether the spec lets quorate change the option, and delete the keys, if there are any.
+/// Returns whether the spec allows quorate to change the option and to delete any v2 keys.
 pub fn is_given_up(cluster: &Cluster, survey: &Survey<'_>) -> bool {
     let may_go = cluster.rollout.v2_content == V2Content::Delete || is_known_empty(survey);
     may_go && cluster.rollout.settings == SettingsPolicy::Rewrite
 }
 
-/// Whether a member serves the v2 API and shows that it holds nothing.
+/// Returns whether a member serves the v2 API and reports that it is empty.
 pub fn is_known_empty(survey: &Survey<'_>) -> bool {
     survey.serving().any(|(_, etcd)| etcd.v2_keys.is_some()) && keys(survey) == 0 && others(survey).is_empty()
 }
 
-/// Whether quorate could turn the v2 API on or off on every member, if the spec allowed it.
+/// Returns whether quorate could enable or disable the v2 API on every member, if the spec allowed it.
 pub fn can_switch_api(cluster: &Cluster, survey: &Survey<'_>, way: &Way, knowledge: &Knowledge) -> bool {
     let restart = if out_of_sight(survey).is_some() { Restart::WithApi } else { Restart::WithoutApi };
     let cluster = restart.spec(Cluster { version: way.from.clone(), ..cluster.clone() }, knowledge);
     restart.check(&cluster, survey, knowledge).is_ok()
 }
 
-/// How often all members have to be restarted before the rung, where the spec lets quorate do it: without that API where they
-/// serve it; and with it before that, where there is what only it can delete.
+/// Returns the number of rolling restarts before the rung, if the spec allows them. One disables the v2 API. If the API
+/// is already off but keys remain, another comes first to enable it, because only the API can delete them.
 pub fn restarts_before(
     cluster: &Cluster,
     survey: &Survey<'_>,
@@ -74,12 +75,12 @@ pub fn restarts_before(
     }
 }
 
-/// A restart on the release that runs, which `next` follows.
+/// A rolling restart on the current release, before the next leg.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Restart {
-    /// The keys come back in sight, to be deleted by the restart after it.
+    /// Enables the v2 API, so that the keys can be deleted before the next restart.
     WithApi,
-    /// They are deleted before it.
+    /// Disables the v2 API, after the keys have been deleted.
     WithoutApi,
 }
 
@@ -89,7 +90,7 @@ impl Restart {
         goes_off.then_some(Self::WithoutApi).or_else(|| (runs == next).then_some(Self::WithApi))
     }
 
-    /// The spec for it.
+    /// Returns the spec for this restart.
     #[must_use]
     pub fn spec(self, mut cluster: Cluster, knowledge: &Knowledge) -> Cluster {
         if let Some(option) = option_that_serves(knowledge) {
@@ -104,9 +105,11 @@ impl Restart {
         let Some(option) = option_that_serves(knowledge) else { return Ok(()) };
         let (rule, must, value) = match self {
             Self::WithApi => {
-                (FactRule::NoV2Content, "the members serve the v2 API, so that its keys can be deleted", true)
+                (FactRule::NoV2Content, "the members must serve the v2 API, so that its keys can be deleted", true)
             }
-            Self::WithoutApi => (FactRule::V2ApiOff, "no member serves the v2 API when the upgrade begins", false),
+            Self::WithoutApi => {
+                (FactRule::V2ApiOff, "the v2 API must be disabled on all members before the upgrade starts", false)
+            }
         };
         let mut findings = Findings::default();
         for member in &survey.members {
@@ -122,7 +125,7 @@ impl Restart {
         if findings.refusals.is_empty() { Ok(()) } else { Err(findings.refusals) }
     }
 
-    /// What is seen of a member after it.
+    /// Updates `view` to the member's predicted state after this restart.
     pub fn leaves(self, view: &mut MemberView) {
         let left = match &mut view.host {
             Seen::Known(HostFacts { member: Some(facts), .. }) => {
@@ -140,13 +143,13 @@ impl Restart {
     }
 }
 
-/// What members hold and do not show, by the one that holds the most.
+/// Returns the v2 keys that are on disk but not served, from the member that has the most.
 pub fn out_of_sight<'v>(survey: &Survey<'v>) -> Option<&'v V2Left> {
     let facts = survey.members.iter().filter_map(Surveyed::facts);
     facts.filter_map(|facts| facts.data_dir.v2_left.as_ref()).filter(|left| left.keys > 0).max_by_key(|left| left.keys)
 }
 
-/// What is deleted before the first restart that takes the API away.
+/// Returns the action that deletes the v2 keys before the restart that disables the API.
 pub fn deletion(from: &Ingredients<'_>) -> Option<Action> {
     let minor = from.way.to.minor();
     let next = from.knowledge.latest(from.knowledge.next_minor(minor)?)?;
@@ -163,7 +166,7 @@ pub fn deletion(from: &Ingredients<'_>) -> Option<Action> {
     })
 }
 
-/// Keys that stay, on members that are restarted without the API that shows them.
+/// Warns if v2 keys remain on members that are restarted with the v2 API disabled.
 pub fn tell_who_loses_the_api(
     (cluster, knowledge): (&Cluster, &Knowledge),
     (survey, way): (&Survey<'_>, &Way),
@@ -181,14 +184,15 @@ pub fn tell_who_loses_the_api(
     };
     if survey.members.iter().any(|member| goes_off(&member)) {
         let text = format!(
-            "{keys} keys of the v2 API are served no more, for {option} goes off: whoever uses them gets 404. They stay in the \
-             members' data, where no listing shows them, and a version without that API is not gone to while they are there"
+            "{keys} v2 keys are no longer served once {option} is disabled, and clients that use them get 404. The \
+             keys stay in the members' data, where they cannot be listed, and block an upgrade to a version without \
+             the v2 API"
         );
         findings.warn(FactRule::NoV2Content, None, text, None);
     }
 }
 
-/// Why members are restarted with an API that nobody asked for.
+/// Explains why members are restarted with the v2 API enabled although the spec does not ask for it.
 pub fn tell_who_gets_the_api(
     (cluster, knowledge): (&Cluster, &Knowledge),
     (survey, way): (&Survey<'_>, &Way),
@@ -198,42 +202,43 @@ pub fn tell_who_gets_the_api(
     let comes_on = |option: &str| cluster.settings.get(option).is_some_and(|value| value == "true");
     if option_that_serves(knowledge).is_some_and(comes_on) {
         let text = format!(
-            "{} is in the members' data, and no API shows it: they are restarted with the v2 API, which alone can delete it; then it \
-             is deleted after a backup that holds it, and they are restarted without that API",
+            "the members' data contains {}, which only the v2 API can delete. The members are restarted with that \
+             API enabled, the v2 data is backed up and deleted, and they are restarted again with it disabled",
             counted(left)
         );
         findings.warn(FactRule::NoV2Content, None, text, None);
     }
 }
 
-/// `3 keys of the v2 API ("/a", "/b", "/c")`.
+/// Describes the keys, such as `3 v2 keys ("/a", "/b", "/c")`.
 pub fn counted(left: &V2Left) -> String {
     let more = if left.keys > left.first.len() as u64 { ", …" } else { "" };
-    let what = if left.keys == 1 { "1 key" } else { &format!("{} keys", left.keys) };
-    format!("{what} of the v2 API ({}{more})", left.first.join(", "))
+    let what = if left.keys == 1 { "1 v2 key" } else { &format!("{} v2 keys", left.keys) };
+    format!("{what} ({}{more})", left.first.join(", "))
 }
 
-/// Stands right above the question as well.
+/// Warns about the deletion of v2 keys, so that it also appears just above the approval prompt.
 pub fn tell(steps: &[Step], findings: &mut Findings) {
     for step in steps {
         if let Action::DeleteV2Keys { keys, others, .. } = &step.action {
             let others = others.iter().map(|other| format!(", {other}")).collect::<String>();
             let text = format!(
-                "{keys} keys of the v2 API{others} are deleted, for the next minor has no such API: the backup before it holds them"
+                "{keys} v2 keys{others} will be deleted, because the next minor version has no v2 API; the preceding \
+                 backup contains them"
             );
             findings.warn(FactRule::NoV2Content, None, text, None);
         }
     }
 }
 
-/// Paths of that API which no listing shows.
+/// Returns the v2 paths that listings do not show.
 pub fn hidden(survey: &Survey<'_>) -> Vec<String> {
     let facts = survey.members.iter().filter_map(Surveyed::facts);
     let all: BTreeSet<&String> = facts.flat_map(|facts| &facts.data_dir.v2_hidden).collect();
     all.into_iter().cloned().collect()
 }
 
-/// Users, roles and empty directories of that API: a version without it does not bear them either.
+/// Returns the v2 users, roles and empty directories, which a version without the v2 API also rejects.
 pub fn others(survey: &Survey<'_>) -> Vec<String> {
     let all: BTreeSet<&String> = survey.serving().flat_map(|(_, etcd)| &etcd.v2_others).collect();
     all.into_iter().cloned().collect()

@@ -10,38 +10,39 @@ use crate::units::{Span, Version};
 /// The time to elect a leader when the old one cannot transfer leadership: 1 to 2 s.
 const MAX_ELECTION: Span = Span::from_secs(2);
 
-/// etcd's request timeout, for the member that has the longest.
+/// Returns the longest etcd request timeout of any member.
 fn request_timeout(survey: &Survey<'_>, knowledge: &Knowledge) -> Span {
     let election = survey.members.iter().map(|member| election_timeout(member, knowledge)).max();
     knowledge.timing().stop.request_timeout(election.unwrap_or_default()).into()
 }
 
-/// Watch streams on all members. Clients move when a member stops, so a stream on any member can delay every stop.
+/// Counts the watch streams on all members. Clients move when a member stops, so a stream on any member can delay every
+/// stop.
 fn watch_streams(survey: &Survey<'_>) -> u64 {
     survey.serving().filter_map(|(_, etcd)| etcd.watch_streams).fold(0, u64::saturating_add)
 }
 
-/// How long a member that runs `version` waits for open watches before it stops.
+/// Returns how long a member that runs `version` waits for open watches before it stops.
 pub(crate) fn drain_time(survey: &Survey<'_>, knowledge: &Knowledge, version: &Version) -> Span {
     let waits = knowledge.timing().stop.drains_streams(version) && watch_streams(survey) > 0;
     if waits { request_timeout(survey, knowledge) } else { Span::default() }
 }
 
-/// What clients notice when members that run `from` are stopped one by one.
+/// Describes the effect on clients of stopping members that run `from` one at a time.
 pub(crate) fn notes(input: &Input<'_>, from: &Version, steps: &[Step]) -> Vec<String> {
     let stops = |step: &Step| match &step.action {
         Action::Member(action) => action.operations.iter().any(|operation| matches!(operation, Operation::Stop { .. })),
         _ => false,
     };
     if !steps.iter().any(stops) {
-        return vec!["nothing: no member is stopped".to_owned()];
+        return vec!["no impact: no member is stopped".to_owned()];
     }
     let survey = Survey::of(input.inventory);
     let timeout = request_timeout(&survey, input.knowledge);
     let features = input.knowledge.features(from);
     let transfers = features.has(Feature::MoveLeader) || features.has(Feature::HandsOverAtStop);
     let mut lines =
-        vec!["connections to a member break when it is stopped; clients go on with another endpoint".to_owned()];
+        vec!["connections to a member are dropped when it stops, and clients fail over to another endpoint".to_owned()];
     if input.knowledge.timing().stop.drains_streams(from) {
         match watch_streams(&survey) {
             0 => {}
@@ -58,19 +59,19 @@ pub(crate) fn notes(input: &Input<'_>, from: &Version, steps: &[Step]) -> Vec<St
         )
     } else {
         format!(
-            "writes pause 1 to 2 s when the leader is stopped, and some may fail: {} cannot hand leadership over, an \
-             election follows",
+            "writes pause for 1 to 2 s when the leader stops, and some may fail, because {} cannot transfer \
+             leadership and needs an election",
             from.minor()
         )
     });
     if let Some(bound) = input.cluster.rollout.availability.max_stall {
         let surely = if !transfers && bound < MAX_ELECTION {
-            ": here that is to be expected, for an election takes longer"
+            "; expect that here, because an election takes longer"
         } else {
             ""
         };
         lines.push(format!(
-            "when no member answers for longer than {bound}, the current member is brought up, and the run halts \
+            "if no member responds for longer than {bound}, the current member is started again and the run halts \
              (max_stall){surely}"
         ));
     }

@@ -1,20 +1,20 @@
-//! Estimate: how long steps take, by the sizes seen. For people; nothing is decided by it.
+//! Estimates step durations from the observed sizes. Estimates are informational and never affect a decision.
 
 use crate::plan::model::{Action, Gate, Operation};
 use crate::plan::steps::raft_snapshots;
 use crate::spec::model::Verify;
 use crate::units::{Bytes, Span};
 
-/// A start, from the command to a healthy member, for a small database.
+/// The time from the start command to a healthy member, for a small database.
 pub const START: Span = Span::from_secs(2);
 
-/// The cluster version moves within one interval of the leader's look at all versions (4 to 5 s).
+/// The cluster version changes within one interval of the leader's version check (4 to 5 s).
 pub const VERSION_MOVES: Span = Span::from_secs(4);
 
-/// What is over as soon as it was asked for.
+/// The estimate for an operation that completes almost immediately.
 pub const SHORT: Span = Span::from_secs(1);
 
-/// Rates that a modest host and network reach, in bytes a second.
+/// The throughput of a modest network and disk, in bytes per second.
 const NETWORK: u64 = 50 * 1024 * 1024;
 const DISK: u64 = 150 * 1024 * 1024;
 
@@ -41,7 +41,8 @@ pub fn backup(size: Bytes, verify: Verify) -> Span {
     }
 }
 
-/// What a step takes on a modest host, by the size of the database and what else it moves: to compare two steps of one kind.
+/// Estimates a step on a modest host from the database size and other data that it moves. Used to compare two steps of
+/// the same kind.
 pub fn by_size(action: &Action, db_size: Option<Bytes>) -> Span {
     let db = db_size.unwrap_or_default();
     match action {
@@ -57,7 +58,7 @@ pub fn by_size(action: &Action, db_size: Option<Bytes>) -> Span {
     }
 }
 
-/// One member: its operations, then the waits that are certain.
+/// Estimates a member step: its operations plus its fixed waits.
 pub fn member(operations: &[Operation], after: &[Gate]) -> Span {
     let operations = operations.iter().map(|operation| match operation {
         Operation::HandOver { .. } | Operation::SwapBinary | Operation::SetDataAside | Operation::RewriteSettings => {
@@ -71,13 +72,13 @@ pub fn member(operations: &[Operation], after: &[Gate]) -> Span {
     sum(operations.chain([wait(after)]))
 }
 
-/// The same, for a member that waits `drain` for its clients when it is stopped.
+/// Estimates a member step that also waits `drain` for clients when the member stops.
 pub(crate) fn member_with_drain(operations: &[Operation], after: &[Gate], drain: Span) -> Span {
     let stops = operations.iter().any(|operation| matches!(operation, Operation::Stop { .. }));
     sum(stops.then_some(drain).into_iter().chain([member(operations, after)]))
 }
 
-/// The waits among the gates that are certain.
+/// Returns the longest fixed wait among the gates.
 pub fn wait(after: &[Gate]) -> Span {
     let waits = after.iter().map(|gate| match gate {
         Gate::Soak { span } => *span,
@@ -87,7 +88,7 @@ pub fn wait(after: &[Gate]) -> Span {
     waits.max().unwrap_or_default()
 }
 
-/// All steps, one after the other.
+/// Returns the sum of the steps' estimates.
 pub fn total<'a>(steps: impl Iterator<Item = &'a crate::plan::model::Step>) -> Span {
     sum(steps.map(|step| step.estimate))
 }

@@ -1,12 +1,12 @@
-//! Hold: whether a run stops before the point of no return, or was held there already and goes on.
+//! Decides whether a run pauses before the point of no return, or continues because it already paused there.
 
 use crate::plan::model::{Action, GoesOn, Operation, Plan, Step, StepId};
 use crate::plan::path::target::Way;
 use crate::plan::survey::Survey;
 use crate::units::{ClusterId, MemberName, Version};
 
-/// The newest run of a cluster, where it ended at the hold. What it was held before has to be what is left now:
-/// else somebody changed members since, and nobody said that a run may go on from there.
+/// A cluster's latest run, which paused at the hold. The member that it paused before must be the only one left.
+/// Otherwise members have changed since, and the user has not approved continuing from that state.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Held {
     pub run: String,
@@ -17,7 +17,7 @@ pub struct Held {
 }
 
 impl Held {
-    /// Of a run that performed `plan` and was held before this step.
+    /// Describes a run of `plan` that paused before the given step.
     pub fn of(run: &str, plan: &Plan, before: StepId) -> Option<Self> {
         let Action::Member(action) = &plan.step(before)?.action else {
             return None;
@@ -38,7 +38,7 @@ impl Held {
     }
 }
 
-/// Why a run of these steps goes past the hold; `None`: it stops there.
+/// Returns why a run of these steps skips the hold, or `None` if it pauses there.
 pub fn goes_on(held: Option<&Held>, survey: &Survey<'_>, way: &Way, steps: &[Step]) -> Option<GoesOn> {
     if let Some(held) = held.filter(|held| held.is_before_what_is_left(survey, way)) {
         return Some(GoesOn::WasHeld { run: held.run.clone() });
@@ -47,6 +47,6 @@ pub fn goes_on(held: Option<&Held>, survey: &Survey<'_>, way: &Way, steps: &[Ste
         Action::Member(action) => action.operations.iter().any(|operation| matches!(operation, Operation::Stop { .. })),
         _ => false,
     };
-    // Nobody is stopped any more: a member that is down waits for nobody's consent to be started.
+    // No member has to be stopped, and starting a stopped member needs no approval.
     (!steps.iter().any(stops)).then_some(GoesOn::OnlyStarts)
 }

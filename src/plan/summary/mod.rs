@@ -1,4 +1,4 @@
-//! What a plan says about itself: its duration, its effect on clients, and its point of no return.
+//! The plan's summary: its duration, its effect on clients, and its point of no return.
 
 pub(crate) mod clients;
 pub(crate) mod estimate;

@@ -1,5 +1,5 @@
-//! Pace: how long steps of runs before took. Estimates go by sizes, for a modest host; after a run or two they go by the hosts that
-//! a cluster has.
+//! Adjusts estimates by the step durations of earlier runs. The initial estimates assume a modest host. After a run or
+//! two they reflect the cluster's actual hosts.
 
 use std::mem::discriminant;
 use std::time::Duration;
@@ -8,20 +8,20 @@ use crate::plan::model::{Action, Plan, Step};
 use crate::plan::summary::estimate;
 use crate::units::{Bytes, Span};
 
-/// A step that was done, and how long that took, with the waits after it.
+/// A completed step and its duration, including the waits after it.
 #[derive(Debug, Clone)]
 pub struct StepTook {
     pub step: Step,
-    /// Of the cluster then.
+    /// The cluster's database size at the time.
     pub db_size: Option<Bytes>,
     pub took: Duration,
 }
 
-/// Steps are told in tenths of a second.
+/// Step estimates are rounded up to tenths of a second.
 const TENTH: Duration = Duration::from_millis(100);
 
-/// Corrects the estimates of a plan by runs of its kind: each step by the middle one of what such steps took, the rungs after it by
-/// all of them.
+/// Adjusts a plan's estimates by earlier runs of its kind. Each step gets the median duration of steps of its kind, and
+/// later rungs are scaled by the overall ratio.
 pub fn correct(plan: &mut Plan, past: &[StepTook]) {
     let before = estimate::total(plan.steps()).duration();
     let db_size = plan.summary.db_size;
@@ -45,8 +45,9 @@ pub fn correct(plan: &mut Plan, past: &[StepTook]) {
 }
 
 impl StepTook {
-    /// How long it would take for this one, without the waits that were certain: they are the spec's, and may be others now. How fast
-    /// these hosts are with much more than they had then is not known: there it is no less than a modest host would need for that.
+    /// Scales this step's duration to `action`, without the fixed waits, which come from the spec and may have changed.
+    /// These hosts' speed with much more data is unknown, so the extra data is assumed to take at least as long as on a
+    /// modest host.
     fn work_of(&self, action: &Action, db_size: Option<Bytes>) -> Duration {
         let work = self.took.saturating_sub(estimate::wait(&self.step.after).duration());
         let then = estimate::by_size(&self.step.action, self.db_size).duration();
@@ -72,7 +73,7 @@ mod tests {
         healthy("3.1.20").to("3.2.32").plan().unwrap()
     }
 
-    /// As if each step of that plan had taken so many times its estimate, beside the soak.
+    /// Returns a history in which each step took `times` its estimate, not counting the soak.
     fn took(times: f64) -> Vec<StepTook> {
         let of_step = |step: &Step| {
             let certain = estimate::wait(&step.after).duration();
@@ -89,7 +90,7 @@ mod tests {
         correct(&mut slow, &took(3.0));
         assert!(quick.summary.estimate < usual.summary.estimate, "{:?}", quick.summary.estimate);
         assert!(slow.summary.estimate > usual.summary.estimate, "{:?}", slow.summary.estimate);
-        // What is soaked is soaked on any host.
+        // The soak takes the same time on any host.
         for (one, other) in quick.steps().zip(usual.steps()) {
             assert!(one.estimate >= estimate::wait(&one.after), "{one:?}");
             assert!(one.estimate <= other.estimate, "{one:?}");
@@ -107,7 +108,7 @@ mod tests {
         }
     }
 
-    /// A run with next to nothing in it says little about one with gigabytes.
+    /// A run with almost no data is a poor predictor for one with gigabytes.
     #[test]
     fn a_cluster_that_has_grown_takes_longer() {
         let (mut same, mut grown) = (upgrade(), upgrade());

@@ -1,4 +1,4 @@
-//! A rung with its words: where the point of no return is, what clients notice, what the advisories say.
+//! Builds a rung with its descriptions: the point of no return, the effect on clients, and the advisories.
 
 use crate::knowledge::{MixedRollback, Rung as KnownRung, WayBack};
 use crate::plan::Input;
@@ -12,11 +12,11 @@ use crate::plan::survey::{Survey, Surveyed};
 use crate::spec::model::{HoldPoint, Toggle};
 use crate::units::{MemberName, Version};
 
-/// The rung with its words: where the point of no return is, what clients notice, what the advisories say.
+/// Builds the rung for these steps, with its point of no return, client notes and advisories.
 pub fn of(input: &Input<'_>, survey: &Survey<'_>, way: &Way, steps: Vec<Step>) -> Rung {
     let known = way.rung(input.knowledge).filter(|_| way.is_rung());
     let from = way.live_minor();
-    // What a rung brings to clients, it takes away again on the way down.
+    // Advisories describe the upgrade, so they do not apply to a downgrade, which reverts those changes.
     let mut advisories = known.filter(|_| !way.goes_down()).map_or_else(Vec::new, |rung| {
         rung.advisories_for(&way.to)
             .map(|advisory| Note {
@@ -33,7 +33,8 @@ pub fn of(input: &Input<'_>, survey: &Survey<'_>, way: &Way, steps: Vec<Step>) -
             rule: PlanRule::NothingToHoldBefore.name().to_owned(),
             member: None,
             text: format!(
-                "hold_before stops nothing here: within {from} there is no point of no return, so the run goes on to its end"
+                "hold_before has no effect here: a change within {from} has no point of no return, so the run does \
+                 not pause"
             ),
             source: None,
         });
@@ -44,22 +45,23 @@ pub fn of(input: &Input<'_>, survey: &Survey<'_>, way: &Way, steps: Vec<Step>) -
             MixedRollback::SwapBinary if way.goes_down() => {
                 let cancels = match rung.borne_by() {
                     Some(_) => "",
-                    None => "that cancels the downgrade (etcd's `downgrade cancel`), and ",
+                    None => "this cancels the downgrade (etcd's `downgrade cancel`), and ",
                 };
                 format!(
-                    "declare version = \"{}\" and apply: {cancels}the {from} binaries, which are kept on their hosts, are put \
-                     back one by one; nothing is lost",
+                    "declare version = \"{}\" and apply: {cancels}the {from} binaries kept on the hosts are swapped \
+                     back one at a time; no data is lost",
                     way.from
                 )
             }
-            MixedRollback::SwapBinary => format!(
-                "each member can be put back on its {from} binary, which is kept on its host; nothing is lost"
-            ),
+            MixedRollback::SwapBinary => {
+                format!("each member can be rolled back to the {from} binary kept on its host; no data is lost")
+            }
             MixedRollback::RemoveAndReadd => format!(
-                "a member that has run {} goes back to {from} without its data: it leaves the cluster, its data directory is \
-                 moved aside, and it joins again, empty, with its {from} binary, under a new id; it copies everything from \
-                 the others. `quorate rollback` does that, one by one, with all others well; nothing is lost. The last \
-                 member has no such way: with it taken off the list, all others run {}, and the cluster version moves",
+                "a member that has run {} must be re-added to return to {from}: it leaves the cluster, its data \
+                 directory is moved aside, and it rejoins empty with its {from} binary and a new ID, then copies all \
+                 data from the others. `quorate rollback` does this one member at a time, while all others are \
+                 healthy; no data is lost. This is not possible for the last member: once it is removed, all others \
+                 run {} and the cluster version advances",
                 way.to.minor(),
                 way.to.minor()
             ),
@@ -70,7 +72,7 @@ pub fn of(input: &Input<'_>, survey: &Survey<'_>, way: &Way, steps: Vec<Step>) -
                 hosts::takes_rollback_points(input.cluster, survey, way),
                 &without_point(survey, way),
             ),
-            Direction::Down => format!("an ordinary upgrade to {from}: nothing is lost"),
+            Direction::Down => format!("a regular upgrade to {from}; no data is lost"),
         },
         source: source_of_way_back(rung, way),
         hold: input.cluster.rollout.hold_before,
@@ -82,7 +84,7 @@ pub fn of(input: &Input<'_>, survey: &Survey<'_>, way: &Way, steps: Vec<Step>) -
     });
     let mut clients = clients_of(input, &way.from, &steps);
     if way.goes_down() {
-        clients.push(format!("what {from} brought is not there any more from the moment when etcd is told to go down"));
+        clients.push(format!("features added in {from} are unavailable as soon as the downgrade is enabled"));
     }
     Rung { from: Some(from), to: way.to.minor(), steps, no_return, clients, advisories }
 }
@@ -93,7 +95,7 @@ fn source_of_way_back(rung: &KnownRung, way: &Way) -> String {
     fact.sources.first().map(ToString::to_string).unwrap_or_default()
 }
 
-/// Members that are done and have no copy of their data from before: somebody else upgraded them.
+/// Returns the upgraded members that have no rollback point, because they were not upgraded by quorate.
 fn without_point(survey: &Survey<'_>, way: &Way) -> Vec<MemberName> {
     let done = survey.members.iter().filter(|member| !way.left.contains(&member.view.name));
     let has_point = |member: &&Surveyed<'_>| {
@@ -107,7 +109,7 @@ fn after_completion(ways: &[WayBack], rollback_points: Toggle, without_point: &[
     let has_points = rollback_points == Toggle::On && without_point.is_empty();
     let none_of = if rollback_points == Toggle::On && !without_point.is_empty() {
         format!(
-            ". There is no way back by rollback points, which would have to be of all members: {} upgraded without one",
+            ". Rollback points cannot be used, because every member needs one and {} upgraded without one",
             whom(without_point, "was", "were")
         )
     } else {
@@ -119,14 +121,14 @@ fn after_completion(ways: &[WayBack], rollback_points: Toggle, without_point: &[
         .map(|way| match way {
             WayBack::DowngradeApi => "the downgrade API",
             WayBack::NextVersionCompatible => "older binaries that accept the newer cluster version",
-            WayBack::RollbackPoints => "the rollback points of all members together (writes since are lost)",
-            WayBack::Restore => "a restore of the backup (writes since are lost)",
+            WayBack::RollbackPoints => "the rollback points of all members (later writes are lost)",
+            WayBack::Restore => "a restore of the backup (later writes are lost)",
         })
         .collect();
     format!("only {}{none_of}", ways.join("; or "))
 }
 
-/// What clients notice when members that run `from` are stopped one by one.
+/// Describes the effect on clients of stopping members that run `from` one at a time.
 pub fn clients_of(input: &Input<'_>, from: &Version, steps: &[Step]) -> Vec<String> {
     clients::notes(input, from, steps)
 }

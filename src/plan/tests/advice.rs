@@ -9,7 +9,7 @@ use crate::units::Bytes;
 const REWRITE: &str = "settings = \"rewrite\"";
 const DELETE: &str = "v2_content = \"delete\"";
 
-/// The advice of all refusals. Empty if there is a plan.
+/// Returns the hints of all refusals, or an empty string if there is a plan.
 fn advice(situation: &Situation) -> String {
     situation.plan().err().unwrap_or_default().iter().map(|refusal| format!("{}\n", refusal.fix)).collect()
 }

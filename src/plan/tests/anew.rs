@@ -1,4 +1,4 @@
-//! What a start would begin anew is not started.
+//! A member is not started if that would lose its data or form a new cluster.
 
 use super::builders::*;
 use crate::observe::inventory::{NextStart, OptionSource};
@@ -7,14 +7,15 @@ use crate::units::{Bytes, Minor};
 #[test]
 fn an_option_of_a_recovery_is_found_before_any_start() {
     let forced = |value: &str| healthy("3.1.20").to("3.2.32").option("m1", "force-new-cluster", value);
-    assert!(forced("true").refused("no-forced-cluster").contains("m1 would be started with force-new-cluster"));
+    assert!(forced("true").refused("no-forced-cluster").contains("m1 is configured to start with force-new-cluster"));
     forced("").refused("no-forced-cluster");
     assert!(forced("false").plan().is_ok());
-    // Also where it runs since that recovery, and where nothing is to be upgraded: the next restart would do it.
+    // Also refused if the member has been running since the recovery and nothing is to be upgraded, because its next
+    // restart would use the option.
     healthy("3.1.20")
         .option_from("m2", "force-new-cluster", "1", OptionSource::Environment)
         .refused("no-forced-cluster");
-    // What counts is the next start.
+    // Only the options of the next start matter.
     let taken_out = forced("true").facts("m1", |facts| {
         let options = facts.options.iter().filter(|option| option.name != "force-new-cluster").cloned().collect();
         facts.next_start = Some(NextStart { args: facts.args.clone(), options });
@@ -27,10 +28,10 @@ fn a_member_whose_log_is_gone_is_not_started() {
     let down = healthy("3.2.32").managed().down("m3").facts("m3", |facts| facts.data_dir.lacks_log = true);
     assert!(down.refused("log-there").contains("/var/lib/etcd/member/wal"));
     let elsewhere = down.facts("m3", |facts| facts.data_dir.wal_dir = Some("/fast/wal".to_owned()));
-    assert!(elsewhere.refused("log-there").contains("no log in /fast/wal"));
+    assert!(elsewhere.refused("log-there").contains("no WAL in /fast/wal"));
 }
 
-/// A package was upgraded, and then the hosts went: started as they are, all members would be at the newer minor at once.
+/// A package was upgraded and then the hosts went down. Starting the members unchanged would upgrade them all at once.
 #[test]
 fn members_that_are_all_down_are_not_started_on_a_binary_that_nobody_of_ours_put_there() {
     let down = |binary: &str, was: Minor| {
@@ -42,12 +43,12 @@ fn members_that_are_all_down_are_not_started_on_a_binary_that_nobody_of_ours_put
     };
     let (old, new) = (Minor::new(3, 1), Minor::new(3, 2));
     assert!(down("3.2.32", new).plan().is_ok());
-    assert!(down("3.2.32", old).refused_by(&["binary-of-the-data"; 3]).contains("has the data of a cluster at 3.1"));
+    assert!(down("3.2.32", old).refused_by(&["binary-of-the-data"; 3]).contains("has data from cluster version 3.1"));
     down("3.4.45", old).refused_by(&["binary-of-the-data"; 3]);
-    // One that is at the old minor keeps the cluster there.
+    // One member on the old minor version holds the cluster version back.
     let one_is_not = down("3.2.32", old).facts("m2", |facts| facts.binary.version = Some(version("3.1.20")));
     assert!(one_is_not.plan().is_ok());
-    // A run of ours that was cut off leaves a copy of what was there before, or, where none is taken, the old binary.
+    // An interrupted quorate run leaves a rollback point or, if none is taken, the kept old binary.
     let completed = super::rollback::completed("3.1.20", "3.2.32").inventory;
     let points = &completed.members[0].host.known().unwrap().member.as_ref().unwrap().data_dir.rollback_points;
     let ours = down("3.2.32", old).every_facts(|facts| facts.data_dir.rollback_points.clone_from(points));

@@ -1,4 +1,4 @@
-//! Clusters with authentication on: who is let in, and who is not.
+//! Clusters with authentication enabled: which users are authorized, and which are refused.
 
 use insta::assert_snapshot;
 
@@ -44,7 +44,7 @@ fn a_member_that_answers_nothing_to_whom_it_does_not_know() {
         closed.view(member).set_unobserved(denial());
     }
     let shown = closed.refused_by(&["let-in"; 3]);
-    assert!(!shown.contains("does not answer:"), "{shown}");
+    assert!(!shown.contains("does not respond:"), "{shown}");
 }
 
 #[test]
@@ -53,7 +53,7 @@ fn a_certificate_alone_does_for_all_but_the_trial_restore() {
     with_authentication().declared(|cluster| cluster.backup.verify = Verify::Hash).plan().unwrap();
 }
 
-/// The guide calls this unsupported: it is, unless nobody changes users meanwhile.
+/// The upgrade guide calls this unsupported. It is safe only if users are not changed during the upgrade.
 #[test]
 fn the_rung_that_is_not_supported_with_authentication() {
     let rung = healthy("3.4.45").to("3.5.33").with_a_user().every_etcd(|etcd| etcd.auth_enabled = Some(true));

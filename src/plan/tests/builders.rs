@@ -1,4 +1,4 @@
-//! Healthy clusters as `observe` sees them, and small changes to them that read like sentences.
+//! Builders for healthy clusters as `observe` reports them, with chainable modifiers.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -13,7 +13,7 @@ use crate::spec::model::*;
 use crate::units::{Bytes, ClusterId, MemberId, Minor, RaftIndex, RaftTerm, Revision, Sha256, Version};
 use crate::view::{Style, json_line, plan_json, refusals_json, refusals_text, verbose_plan_text};
 
-/// A declared cluster, what was seen of it, and the releases that are at hand.
+/// A declared cluster, its observed state, and the available releases.
 #[derive(Debug, Clone)]
 pub struct Situation {
     pub cluster: Cluster,
@@ -26,12 +26,12 @@ pub struct Situation {
     pub until: Option<Minor>,
 }
 
-/// Three members of one release, installed by somebody else, all well; m2 leads.
+/// Returns three healthy, adopted members on one release. m2 is the leader.
 pub fn healthy(running: &str) -> Situation {
     of_members(running, 3)
 }
 
-/// The same with another number of members; the second one leads, where there is one.
+/// Like [`healthy`], with `count` members. m2 is the leader, if it exists.
 pub fn of_members(running: &str, count: usize) -> Situation {
     let names: Vec<String> = (1..=count).map(|number| format!("m{number}")).collect();
     let listed = (1..=count).map(listed).collect();
@@ -52,7 +52,7 @@ pub fn of_members(running: &str, count: usize) -> Situation {
     }
 }
 
-/// Declared hosts with nothing of etcd on them; `systemd` runtime, made by quorate.
+/// Returns declared hosts with no trace of etcd, for the `systemd` runtime with `adopt = false`.
 pub fn empty_hosts(declared: &str) -> Situation {
     let mut situation = healthy(declared).managed();
     for view in &mut situation.inventory.members {
@@ -199,16 +199,16 @@ fn etcd(number: usize, listed: &ListedMembers, running: &str) -> EtcdFacts {
     }
 }
 
-/// What is declared.
+/// Modifiers for the spec.
 impl Situation {
-    /// Declares a version, and puts its release at hand.
+    /// Declares a version and makes its release available.
     pub fn to(mut self, declared: &str) -> Self {
         self.cluster.version = version(declared);
         self.releases = vec![pin(declared, "amd64")];
         self
     }
 
-    /// Releases on the way that are at hand.
+    /// Makes intermediate releases available.
     pub fn by(mut self, releases: &[&str]) -> Self {
         self.releases.extend(releases.iter().map(|release| pin(release, "amd64")));
         self
@@ -219,7 +219,7 @@ impl Situation {
         self
     }
 
-    /// The spec says whom to ask as.
+    /// Sets a user and password in the spec.
     pub fn with_a_user(self) -> Self {
         let password = Password::Inline("secret".to_owned());
         self.declared(|cluster| cluster.client.login = Some(UserLogin { user: "root".to_owned(), password }))
@@ -230,7 +230,7 @@ impl Situation {
         self
     }
 
-    /// `adopt = false`.
+    /// Sets `adopt = false`.
     pub fn managed(mut self) -> Self {
         if let Runtime::Systemd(systemd) = &mut self.cluster.runtime {
             systemd.ownership = Ownership::Managed;
@@ -253,7 +253,7 @@ impl Situation {
     }
 }
 
-/// What was seen.
+/// Modifiers for the observed state.
 impl Situation {
     pub fn view(&mut self, member: &str) -> &mut MemberView {
         let at = self.inventory.members.iter().position(|view| view.name.as_str() == member).unwrap();
@@ -261,7 +261,7 @@ impl Situation {
     }
 
     pub fn host(mut self, member: &str, change: impl FnOnce(&mut HostFacts)) -> Self {
-        let Seen::Known(host) = &mut self.view(member).host else { panic!("the host of {member} was not seen") };
+        let Seen::Known(host) = &mut self.view(member).host else { panic!("the host of {member} is unreachable") };
         change(host);
         self
     }
@@ -288,7 +288,7 @@ impl Situation {
     }
 
     pub fn etcd(mut self, member: &str, change: impl FnOnce(&mut EtcdFacts)) -> Self {
-        let Seen::Known(etcd) = &mut self.view(member).etcd else { panic!("{member} does not answer") };
+        let Seen::Known(etcd) = &mut self.view(member).etcd else { panic!("{member} does not respond") };
         change(etcd);
         self
     }
@@ -310,7 +310,7 @@ impl Situation {
         self
     }
 
-    /// It has its data, its binary is as it was, and no process runs.
+    /// Stops the member, leaving its data and binary unchanged.
     pub fn down(mut self, member: &str) -> Self {
         self.view(member).etcd = nobody_listens();
         self.host(member, |host| {
@@ -323,19 +323,19 @@ impl Situation {
         })
     }
 
-    /// The run before this plan was cut off.
+    /// Marks the previous run as interrupted.
     pub fn cut_off(mut self) -> Self {
         self.cut_off = true;
         self
     }
 
-    /// As an interrupted run leaves it: stopped, the new binary in its place.
+    /// Leaves the member as an interrupted run would: stopped, with the new binary installed.
     pub fn stopped_with_new_binary(self, member: &str) -> Self {
         let declared = self.cluster.version.to_string();
         self.down(member).with_binary(member, &declared)
     }
 
-    /// Somebody put another binary in place and did not restart.
+    /// Replaces the member's binary on disk without restarting it.
     pub fn binary_swapped(self, member: &str) -> Self {
         let declared = self.cluster.version.to_string();
         self.with_binary(member, &declared).host(member, |host| host.processes[0].exe_replaced = true)
@@ -348,14 +348,14 @@ impl Situation {
         })
     }
 
-    /// The member was upgraded; the cluster version is as it was.
+    /// Upgrades the member, leaving the cluster version unchanged.
     pub fn runs(self, member: &str, release: &str) -> Self {
         self.with_binary(member, release)
             .host(member, |host| host.processes[0].exe_sha256 = Some(etcd_digest(release)))
             .etcd(member, |etcd| etcd.server_version = version(release))
     }
 
-    /// etcd was told to go down to this minor.
+    /// Enables a downgrade to `minor` in etcd.
     pub fn told_down_to(self, minor: &str) -> Self {
         self.every_etcd(|etcd| {
             let tells = KNOWLEDGE.features(&etcd.server_version).has(Feature::DowngradeApi);
@@ -363,7 +363,7 @@ impl Situation {
         })
     }
 
-    /// The cluster version, and what follows it: of a cluster on its way.
+    /// Sets the cluster version and the storage version, as during an upgrade or downgrade.
     pub fn cluster_at(self, minor: &str) -> Self {
         self.every_etcd(|etcd| {
             let at: Version = format!("{minor}.0").parse().unwrap();
@@ -372,7 +372,7 @@ impl Situation {
         })
     }
 
-    /// What etcd says of itself when it has no leader.
+    /// Makes every member report what etcd does when it has no leader.
     pub fn without_leader(self) -> Self {
         self.every_etcd(|etcd| {
             etcd.leader = None;
@@ -380,7 +380,7 @@ impl Situation {
         })
     }
 
-    /// It was started on the data of another cluster, of which it is the only member, and the leader.
+    /// Runs the member on the data of another cluster, in which it is the only member and the leader.
     pub fn stranger(self, member: &str) -> Self {
         let number = self.inventory.members.iter().position(|view| view.name.as_str() == member).unwrap() as u64;
         self.etcd(member, |etcd| {
@@ -399,7 +399,7 @@ impl Situation {
         self.every_etcd(|etcd| etcd.alarms = vec![Alarm { member: member_id(about), kind: kind.to_owned() }])
     }
 
-    /// A fourth member in the list of all.
+    /// Adds a fourth member to every member list.
     pub fn also_listed(self, change: impl Fn(&mut ListedMember)) -> Self {
         self.every_etcd(|etcd| {
             let mut fourth = listed(4);
@@ -412,7 +412,7 @@ impl Situation {
         self.also_listed(|fourth| fourth.is_learner = true)
     }
 
-    /// Sets an option as an argument, in the place of what it was.
+    /// Sets an option as an argument, replacing any previous value.
     pub fn option(self, member: &str, option: &str, value: &str) -> Self {
         self.facts(member, |facts| {
             facts.options.retain(|fact| fact.name != option);
@@ -444,7 +444,7 @@ pub fn told(plan: &Plan) -> String {
     verbose_plan_text(plan, Style::plain(100))
 }
 
-/// What comes of it.
+/// Planning and its results.
 impl Situation {
     pub fn plan(&self) -> Result<Plan, Vec<Refusal>> {
         plan(&Input {
@@ -463,7 +463,7 @@ impl Situation {
         })
     }
 
-    /// The plan, as a person reads it.
+    /// Returns the plan as text.
     #[track_caller]
     pub fn planned(&self) -> String {
         match self.plan() {
@@ -472,7 +472,7 @@ impl Situation {
         }
     }
 
-    /// The refusals, as a person reads them. All are of one rule each that is named: nothing else is in their way.
+    /// Returns the refusals as text, and asserts that their rules are exactly `rules`.
     #[track_caller]
     pub fn refused_by(&self, rules: &[&str]) -> String {
         let refusals = match self.plan() {
@@ -486,7 +486,7 @@ impl Situation {
         text
     }
 
-    /// The refusal, of which there is one.
+    /// Returns the refusal as text, and asserts that it is the only one.
     #[track_caller]
     pub fn refused(&self, rule: &str) -> String {
         self.refused_by(&[rule])

@@ -1,4 +1,4 @@
-//! Several steps at once: which, what is foreseen of the later ones, what stands in their way.
+//! Multi-version upgrades: the legs, the forecast of later rungs, and what blocks them.
 
 use insta::assert_snapshot;
 
@@ -7,7 +7,7 @@ use crate::observe::inventory::V2Entries;
 use crate::plan::model::{Action, Kind, Plan};
 use crate::units::{Bytes, Minor, Version};
 
-/// The versions that a plan leads through.
+/// Returns the target version of each leg of a plan.
 fn legs(plan: &Plan) -> Vec<String> {
     let later = plan.later.iter().map(|later| later.to.to_string());
     std::iter::once(plan.summary.to.to_string()).chain(later).collect()
@@ -50,7 +50,7 @@ fn a_release_on_the_way_may_be_named() {
     assert_eq!(legs(&named.plan().unwrap()), ["3.2.32", "3.3.26", "3.4.45"]);
 }
 
-/// With authentication on, 3.3 asks for 3.2.31.
+/// With authentication enabled, the upgrade to 3.3 requires 3.2.31.
 fn with_an_old_patch() -> Situation {
     healthy("3.2.20").to("3.3.27").by(&["3.2.32"]).with_a_user().every_etcd(|etcd| etcd.auth_enabled = Some(true))
 }
@@ -60,7 +60,7 @@ fn a_patch_that_the_rung_demands_comes_first() {
     let plan = with_an_old_patch().plan().unwrap();
     assert_eq!(legs(&plan), ["3.2.32", "3.3.27"]);
     assert_eq!(plan.rungs[0].from, Some(Minor::new(3, 2)));
-    // Half way up, the rung is refused as it was before: no member goes back.
+    // If the rung is partly done, it is still refused, because no member is moved back to the patch.
     with_an_old_patch().runs("m1", "3.3.27").refused_by(&["patch-3.2.31-with-auth"; 2]);
 }
 
@@ -82,19 +82,19 @@ fn what_stands_in_the_way_of_a_later_rung_is_told_before_the_first() {
 fn an_option_that_a_later_release_does_not_know() {
     let option = healthy("3.3.27").to("3.5.33").by(&["3.4.45"]).option("m2", "debug", "true");
     assert_snapshot!(option.refused("option-removed"));
-    // Nor do the releases after that: it is told once.
+    // Later releases reject the option too, but it is reported only once.
     let further = healthy("3.3.27").to("3.7.1").by(&["3.4.45", "3.5.33", "3.6.14"]).option("m2", "debug", "true");
-    assert!(further.refused("option-removed").contains("3.5.33 does not know this option"));
+    assert!(further.refused("option-removed").contains("3.5.33 does not recognize this option"));
 }
 
-/// A rung demands a newer patch of the minor before it than `via` says.
+/// A rung requires a newer patch of its starting minor version than `via` sets.
 #[test]
 fn a_release_on_the_way_that_is_too_old() {
     let pinned = healthy("3.4.23").to("3.6.14").by(&["3.5.16"]);
     let pinned = pinned.declared(|cluster| _ = cluster.via.insert(Minor::new(3, 5), version("3.5.16")));
     let refusals = pinned.plan().unwrap_err();
     assert_eq!(refusals.len(), 1, "{refusals:?}");
-    assert_eq!(refusals[0].seen, "`via` says 3.5.16 for 3.5, on the way to 3.6.14");
+    assert_eq!(refusals[0].seen, "`via` sets 3.5.16 for 3.5, on the path to 3.6.14");
 }
 
 #[test]
@@ -102,11 +102,11 @@ fn a_release_on_the_way_that_cannot_be_had() {
     let mut lacks = healthy("3.1.20").to("3.3.27");
     lacks.missing = vec!["https://mirror.example/etcd-v3.2.32-linux-amd64.tar.gz: 404".to_owned()];
     assert_snapshot!(lacks.refused("release-available"));
-    // Where a member runs it already, no other one will do.
+    // If a member already runs that release, no other can be substituted.
     let mut half_way = healthy("3.1.20").to("3.3.27").runs("m1", "3.2.32");
     half_way.missing = lacks.missing.clone();
     let refusal = half_way.plan().unwrap_err().into_iter().find(|refusal| refusal.rule == "release-available").unwrap();
-    assert!(refusal.fix.contains("it has to be 3.2.32") && !refusal.fix.contains("via"), "{}", refusal.fix);
+    assert!(refusal.fix.contains("the release must be 3.2.32") && !refusal.fix.contains("via"), "{}", refusal.fix);
 }
 
 #[test]
@@ -149,7 +149,7 @@ fn until_leaves_out_what_comes_after() {
     assert_eq!(until(Minor::new(3, 3)).unwrap(), ["3.2.32", "3.3.27"]);
     assert_eq!(until(Minor::new(3, 4)).unwrap().len(), 3);
     assert_eq!(until(Minor::new(3, 0)), None);
-    // A patch first: the minor is reached by the rung after it.
+    // With a patch leg first, stopping at the current minor version keeps that leg.
     let mut patched = with_an_old_patch().plan().unwrap();
     assert!(patched.stop_at(Minor::new(3, 2)));
     assert_eq!(legs(&patched), ["3.2.32"]);
@@ -177,12 +177,12 @@ fn until_the_minor_that_is_there_already_nothing_is_done() {
         crate::view::last_line(&plan),
         "No changes up to 3.1. Cluster prod: 3 members at 3.1.20; the spec declares 3.4.45."
     );
-    // Half way to another patch of it, it is not done.
+    // With mixed patches, the cluster has not reached that minor version yet.
     let mut mixed = from_3_1_to_3_4().runs("m3", "3.1.19").plan().unwrap();
     assert!(!mixed.stop_at(Minor::new(3, 1)));
 }
 
-/// From any minor to any other: each minor once, in order, and each version of its own minor.
+/// Between any two minor versions, the legs visit each minor version once and in order.
 #[test]
 fn every_climb_goes_one_minor_at_a_time() {
     let minors = KNOWLEDGE.minors();
@@ -198,7 +198,7 @@ fn every_climb_goes_one_minor_at_a_time() {
     }
 }
 
-/// The no-ops that a plan makes, by rung, and of how many members.
+/// Returns the number of no-ops and of members for each raft snapshot step in a plan.
 fn cleared(plan: &Plan) -> Vec<(u64, usize)> {
     let later = plan.later.iter().flat_map(|foreseen| &foreseen.rung.steps);
     let all = plan.steps().chain(later).filter_map(|step| match &step.action {
@@ -214,18 +214,18 @@ fn what_3_6_and_3_7_cannot_read_is_cleared_before_them() {
     assert_eq!(cleared(&healthy("3.5.33").to("3.6.14").plan().unwrap()), [(95_693, 3)]);
     assert_eq!(cleared(&healthy("3.6.14").to("3.7.1").plan().unwrap()), [(5_693, 3)]);
     assert_eq!(cleared(&healthy("3.4.45").to("3.5.33").plan().unwrap()), []);
-    // Each member has its own count; the longest way counts.
+    // Each member has its own snapshot-count, and the one that needs the most no-ops decides.
     let counted = healthy("3.5.33").to("3.6.14").option("m1", "snapshot-count", "500000");
     assert_eq!(cleared(&counted.plan().unwrap()), [(495_693, 3)]);
-    // Whoever runs the new version has it behind them.
+    // A member that already runs the new version needs no snapshot.
     let mixed = healthy("3.5.33").to("3.6.14").runs("m1", "3.6.14");
     assert_eq!(cleared(&mixed.plan().unwrap())[0].1, 2);
-    // One that is down is brought up before, and its log is cleared as those of the others.
+    // A stopped member is started first, and its WAL is cleared with the others.
     let down = healthy("3.5.33").to("3.6.14").down("m3").cut_off();
     assert_eq!(cleared(&down.plan().unwrap())[0].1, 3);
 }
 
-/// The v2 API is off from 3.4 on, and what it had is in the members' store all the same.
+/// The v2 API is off by default from 3.4, but its keys remain in the members' store.
 #[test]
 fn keys_that_no_member_serves_are_told_before_a_climb_to_3_6() {
     let climb = healthy("3.4.23").to("3.6.14").by(&["3.5.33"]).every_etcd(|etcd| etcd.v2_keys = None);
@@ -246,7 +246,7 @@ fn a_log_that_nobody_has_cut_since_2_x_is_cleared_before_3_5() {
     assert_eq!(cleared(&young.plan().unwrap()), []);
     let old = climb.every_facts(|facts| begins(facts, Minor::new(2, 1)));
     assert_eq!(cleared(&old.plan().unwrap()), [(75_691, 3)]);
-    // Of a climb from 2.x that is known before it begins.
+    // An upgrade from 2.x forecasts this before it starts.
     let whole = healthy("2.3.8").to("3.5.33").by(&["3.0.17", "3.1.20", "3.2.32", "3.3.27", "3.4.45"]);
     let whole = whole.every_facts(|facts| begins(facts, Minor::new(2, 1)));
     assert_eq!(cleared(&whole.v2_data(0, Bytes::mebi(1)).plan().unwrap()).len(), 1);
@@ -265,7 +265,7 @@ fn a_wal_that_the_new_version_can_replay_needs_no_no_ops() {
     // One member whose WAL could not be read is enough.
     let unread = holding("3.5.33", "3.6.14", V2Entries::None).facts("m2", |facts| facts.data_dir.wal_v2_entries = None);
     assert_eq!(no_ops(unread), [(95_693, 3)]);
-    // Today's WAL says nothing about the WAL after the next restart.
+    // The current WAL does not predict the WAL after the next restart.
     assert_eq!(no_ops(holding("3.5.33", "3.7.1", V2Entries::None).by(&["3.6.14"])), [(0, 3), (5_693, 3)]);
     // A high snapshot-count matters only if no-ops are needed.
     let rare = |entries| holding("3.5.33", "3.6.14", entries).option("m1", "snapshot-count", "9000000");

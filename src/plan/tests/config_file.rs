@@ -1,4 +1,4 @@
-//! Config files that one version runs with, and the next one reads otherwise.
+//! Config files that work with one version but are read differently by the next.
 
 use super::builders::*;
 use crate::observe::config_file;
@@ -26,7 +26,7 @@ fn the_gateway_does_not_go_off_unasked() {
     let refused = with_lines("3.3.27", "3.4.23", "").refused("gateway-off-in-config-file");
     assert!(refused.contains("+enable-grpc-gateway: true"), "{refused}");
     with_lines("3.3.27", "3.4.23", "enable-grpc-gateway: false\n").plan().unwrap();
-    // It is off already.
+    // The gateway is already off in 3.4.
     with_lines("3.4.23", "3.4.45", "").plan().unwrap();
 }
 

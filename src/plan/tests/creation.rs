@@ -1,4 +1,4 @@
-//! New clusters, and what is in their way.
+//! Creating new clusters, and what blocks it.
 
 use insta::assert_snapshot;
 
@@ -16,7 +16,7 @@ fn on_empty_hosts_by_systemd() {
     assert_snapshot!(empty_hosts("3.5.33").planned());
 }
 
-/// Quorate makes none: found before anything is made that could not start.
+/// Quorate does not generate certificates, so missing ones are refused before any member is created.
 #[test]
 fn certificates_that_the_spec_names_are_there_before_members_are_made() {
     let with = |problem: Option<&str>| {
@@ -62,9 +62,9 @@ fn an_option_with_a_value_that_etcd_refuses() {
     refused("log-level", "warning", "log-level-known-3.5");
     let older = empty_hosts("3.2.32").setting("auto-compaction-retention", "1h");
     older.refused("auto-compaction-retention-whole");
-    // What has taken an option's place since is no advice for a version that has neither.
+    // The hint must not suggest a later replacement to a version that has neither option.
     let early = empty_hosts("3.4.45").setting("experimental-compact-hash-check-enabled", "true");
-    assert!(early.refused("option-removed").contains("take it out until the cluster is at 3.5"));
+    assert!(early.refused("option-removed").contains("remove it until the cluster runs 3.5"));
     refused("election-timeout", "300", "election-timeout-fits-heartbeat");
     refused("heartbeat-interval", "300", "election-timeout-fits-heartbeat");
     refused("listen-metrics-urls", "http://metrics:2381", "listen-metrics-urls-are-ips");
@@ -74,7 +74,7 @@ fn an_option_with_a_value_that_etcd_refuses() {
     good.plan().unwrap();
 }
 
-/// etcd would leave them aside without a word.
+/// etcd would silently ignore the certificates.
 #[test]
 fn certificates_behind_urls_in_clear() {
     let at = |scheme: &'static str| {
@@ -92,14 +92,14 @@ fn certificates_behind_urls_in_clear() {
     at("https").refused("certificates-fit-urls");
 }
 
-/// What took its place has another name and another value.
+/// The replacement has a different name and a different value.
 #[test]
 fn a_declared_option_that_others_have_replaced() {
     let refused = |option: &str, value: &str| empty_hosts("3.5.33").setting(option, value).refused("option-removed");
-    assert!(refused("debug", "true").contains("declare log-level = \"debug\" in its place"));
-    assert!(refused("log-output", "stdout").contains("declare log-outputs = \"stdout\" in its place"));
-    assert!(refused("debug", "false").contains("take it out"));
-    assert!(refused("ca-file", "").contains("take it out"));
+    assert!(refused("debug", "true").contains("declare log-level = \"debug\" instead"));
+    assert!(refused("log-output", "stdout").contains("declare log-outputs = \"stdout\" instead"));
+    assert!(refused("debug", "false").contains("remove it"));
+    assert!(refused("ca-file", "").contains("remove it"));
 }
 
 #[test]
@@ -114,7 +114,7 @@ fn a_data_directory_is_there() {
     assert_snapshot!(left.refused("hosts-empty"));
 }
 
-/// Stopped, and found by nothing that the spec names.
+/// The old member is stopped, and is not at any location that the spec names.
 #[test]
 fn an_old_member_is_elsewhere() {
     let elsewhere = Elsewhere {
@@ -126,10 +126,10 @@ fn an_old_member_is_elsewhere() {
     assert_snapshot!(old.refused("hosts-empty"));
     let hurried = Elsewhere { unfinished: true, ..Elsewhere::default() };
     let plan = empty_hosts("3.5.33").host("m3", |host| host.elsewhere = hurried.clone()).plan().unwrap();
-    assert!(plan.warnings.iter().any(|note| note.rule == "hosts-empty" && note.text.contains("no time")));
+    assert!(plan.warnings.iter().any(|note| note.rule == "hosts-empty" && note.text.contains("timed out")));
 }
 
-/// Where the new member's own would go: nothing is put over it, and that is told before anything is made.
+/// An existing binary at the new member's path is not overwritten, and is reported before anything is created.
 #[test]
 fn another_etcd_is_at_its_path() {
     let there = |version: &str| {
@@ -148,7 +148,7 @@ fn an_empty_data_directory_is_nothing() {
     assert_eq!(plan.kind, Kind::Create);
 }
 
-/// After a reboot the disk would hide what was made.
+/// After a reboot, the mounted disk would hide the new data.
 #[test]
 fn the_disk_for_the_data_is_not_mounted() {
     let beside = DataDirFacts { has_member: false, unmounted: Some("/var/lib".to_owned()), ..data_dir() };
@@ -183,11 +183,11 @@ fn adopt_with_nothing_there() {
     assert_snapshot!(nothing.refused("nothing-to-adopt"));
 }
 
-/// Members as a creation makes them: those that are named, not started.
+/// Returns a cluster in which the named members were created but not started.
 pub(super) fn made(members: &[&str], has_data: bool) -> Situation {
     let mut empty = empty_hosts("3.5.33");
     let plan = empty.plan().unwrap();
-    // The state tells of the run that was cut off.
+    // The state directory records the interrupted run.
     empty.creation = if has_data { Creation::NotKnown } else { Creation::CutOff };
     let template: MemberFacts = healthy("3.5.33").inventory.members[0].host.known().unwrap().member.clone().unwrap();
     let unit = healthy("3.5.33").inventory.members[0].host.known().unwrap().unit.clone();
@@ -223,7 +223,7 @@ fn a_mended_creation_goes_on_while_systemd_tries_a_member_again() {
         .unit("m1", |unit| "activating".clone_into(&mut unit.active_state));
     let in_a_try = between_tries.clone().host("m1", |host| host.processes = processes);
     assert_eq!(in_a_try.plan().unwrap(), between_tries.plan().unwrap());
-    // One that is up, or has written something, is not made anew.
+    // A member that is active or has written data is not recreated.
     assert!(in_a_try.clone().unit("m1", |unit| "active".clone_into(&mut unit.active_state)).plan().is_err());
     assert!(in_a_try.facts("m1", |facts| facts.data_dir.has_member = true).plan().is_err());
 }
@@ -235,18 +235,18 @@ fn a_created_cluster_that_is_down_is_started_and_not_created() {
     assert_snapshot!(down.planned());
 }
 
-/// A typo in the folder, or the spec in another one: the cluster that is meant serves there.
+/// The spec has a typo in the directory, or was moved, and the intended cluster is serving on that port.
 #[test]
 fn somebody_listens_where_a_new_member_is_to_be() {
     let taken = empty_hosts("3.5.33").host("m3", |host| host.listening.extend([22, 2379]));
     assert_snapshot!(taken.refused("ports-free"));
     let not_started = made(&NAMES, false).host("m2", |host| host.listening.extend([2380]));
     not_started.refused("ports-free");
-    // With data it is a member: its own start says what is in its way.
+    // A member with data is not new, so a port conflict is left for its start to report.
     assert!(made(&NAMES, true).host("m2", |host| host.listening.extend([2380])).plan().is_ok());
 }
 
-/// The hosts went before a way down, or in its middle: only the members can tell how far they are.
+/// The hosts went down before or during a downgrade, and only running members can report its progress.
 #[test]
 fn members_a_minor_above_the_declared_version_that_are_all_down_are_started_as_they_are() {
     let above = |declared: &str| {
@@ -273,30 +273,30 @@ fn members_of_two_minors_that_are_all_down_are_started_as_they_are() {
         assert_eq!((plan.kind, plan.summary.to.to_string().as_str()), (Kind::Upgrade, "3.5.33"), "{declared}");
     }
     assert_snapshot!(of_two(made(&NAMES, true)).to("3.6.14").planned());
-    // Three of them are nothing that a run leaves.
+    // No run leaves members on three minor versions.
     let oldest = "3.4.23".parse::<crate::units::Version>().unwrap();
     of_two(made(&NAMES, true))
         .host("m2", |host| host.member.as_mut().unwrap().binary.version = Some(oldest))
         .refused("cluster-answers");
 }
 
-/// Started empty, with the votes of others like it, it would be a new cluster in place of the old one.
+/// Several members started empty could form a new cluster in place of the old one.
 #[test]
 fn a_member_that_lost_its_data_while_all_are_down_is_not_started_empty() {
     let mut lost = made(&NAMES, true).host("m2", |host| {
         host.member.as_mut().unwrap().data_dir.has_member = false;
     });
     assert_snapshot!(lost.refused("member-found"));
-    // One that was cut off while it started the members for the first time leaves the same behind.
+    // A creation that was interrupted during the first start leaves the same state.
     lost.creation = Creation::CutOff;
     assert!(lost.plan().unwrap().steps().any(|step| matches!(step.action, Action::StartTogether { .. })));
     lost.creation = Creation::Started;
     lost.plan().unwrap();
-    // Nobody has looked since, and yet it has served: the data of the others tells.
+    // No run has observed the cluster since, but the other members' data shows that it has served.
     lost.facts("m1", |facts| facts.data_dir.has_served = true).refused("member-found");
 }
 
-/// A disk that is not mounted looks like one on which nothing ever was.
+/// An unmounted disk looks the same as one that never had data.
 #[test]
 fn a_cluster_that_has_served_is_not_created_again() {
     let with = |mut there: Situation, creation| {
@@ -310,20 +310,20 @@ fn a_cluster_that_has_served_is_not_created_again() {
         with(there, Creation::Done).refused("created-once");
     }
     assert_snapshot!(with(made(&NAMES, false), Creation::Done).refused("created-once"));
-    // Members that are there, and no word of how they came to be: the state is lost, or the data.
+    // The members exist with no record of their creation, so either the state or the data is lost.
     with(made(&NAMES, false), Creation::NotKnown).refused("created-once");
     with(made(&["m1"], false), Creation::NotKnown).refused("created-once");
     with(empty_hosts("3.5.33"), Creation::NotReadable).refused("created-once");
-    // All of them have other names in the spec now, and nobody remembers.
+    // All members were renamed in the spec, and there is no state.
     let beside = |token: &str| {
         let others = vec![("old-1".to_owned(), token.to_owned()), ("old-2".to_owned(), token.to_owned())];
         empty_hosts("3.5.33").every_host(|host| host.beside.clone_from(&others))
     };
-    assert!(beside("quorate-prod-20260101T000000").refused("created-once").contains("were they given other names?"));
+    assert!(beside("quorate-prod-20260101T000000").refused("created-once").contains("were the members renamed?"));
     for other in ["quorate-prod-b-20260101T000000", "quorate-product-20260101T000000", "etcd-cluster"] {
         beside(other).plan().unwrap();
     }
-    // Without a state the copies beside the data tell it.
+    // Without state, the rollback points show that the cluster has served.
     let completed = super::rollback::completed("3.1.20", "3.2.32").inventory;
     let points = &completed.members[0].host.known().unwrap().member.as_ref().unwrap().data_dir.rollback_points;
     assert!(!points.is_empty());
@@ -368,7 +368,7 @@ fn a_folder_of_another_member_is_in_the_way_of_a_process() {
     assert_snapshot!(taken.refused("hosts-empty"));
 }
 
-/// A new cluster, whose m1 could not be started: its port was taken. The others have quorum without it.
+/// Returns a new cluster in which m1 failed to start because its port was in use. The others have quorum.
 fn one_never_served(client_urls: &[&str]) -> Situation {
     let plan = empty_hosts("3.5.33").plan().unwrap();
     let args = plan.steps().find_map(|step| match &step.action {
@@ -397,7 +397,8 @@ fn a_created_member_whose_port_is_still_taken_is_not_started() {
     assert!(one_never_served(&[]).host("m2", |host| host.listening.extend([2380])).plan().is_ok());
 }
 
-/// Until all members of a new cluster have served, its version is the lowest that etcd knows: no upgrade is under way.
+/// A new cluster reports etcd's minimum cluster version until all members have served. That is not an upgrade in
+/// progress.
 #[test]
 fn a_new_cluster_of_which_one_member_did_not_start_is_no_upgrade() {
     let told = one_never_served(&[]).every_etcd(|etcd| etcd.cluster_version = Some(version("3.0.0"))).planned();
@@ -409,7 +410,7 @@ fn a_created_member_that_did_serve_and_has_lost_its_data_is_not_started() {
     one_never_served(&["http://10.0.0.11:2379"]).refused("member-has-data");
 }
 
-/// They may serve others well: a plan that starts "all" of them would wait for nothing.
+/// They may be serving other clients, so a plan to start all members would wait in vain.
 #[test]
 fn members_that_could_not_be_asked_are_not_taken_for_down() {
     let mut there = healthy("3.5.33").processes().down("m3");

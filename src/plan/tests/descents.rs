@@ -1,4 +1,5 @@
-//! One minor down, or several: from a completed cluster, from whatever a way that was cut off leaves, and the change of mind.
+//! Downgrades by one or more minor versions: from a fully upgraded cluster, from any interrupted state, and canceled
+//! partway.
 
 use insta::assert_snapshot;
 
@@ -11,11 +12,11 @@ use crate::plan::wanted_releases;
 use crate::spec::model::{HoldPoint, SettingsPolicy, Verify};
 use crate::units::{Minor, Version};
 
-/// The steps that are about the way, and who is stopped, in order.
+/// Summarizes the plan's downgrade and member steps, in order.
 fn course(plan: &Plan) -> Vec<String> {
     let course = plan.steps().filter_map(|step| match &step.action {
-        Action::EnableDowngrade(order) => Some(format!("down to {}", order.to)),
-        Action::CancelDowngrade(order) => Some(format!("not to {}", order.to)),
+        Action::EnableDowngrade(order) => Some(format!("enable downgrade to {}", order.to)),
+        Action::CancelDowngrade(order) => Some(format!("cancel downgrade to {}", order.to)),
         Action::Member(action) if action.only_starts() => Some(format!("start {}", action.member)),
         Action::Member(action) => Some(format!("{} {} -> {}", action.member, action.from, action.to)),
         _ => None,
@@ -32,7 +33,7 @@ fn down() -> Situation {
     healthy("3.7.1").to("3.6.14").by(&["3.7.1"])
 }
 
-/// The cluster version has come down, and all members run the newer release.
+/// Returns a cluster whose cluster version has been lowered while all members still run the newer release.
 fn told() -> Situation {
     down().told_down_to("3.6").cluster_at("3.6")
 }
@@ -49,7 +50,10 @@ fn down_to_a_version_that_has_no_such_call() {
         (plan.kind, plan.rungs[0].from, plan.rungs[0].to),
         (Kind::Downgrade, Some(Minor::new(3, 6)), Minor::new(3, 5))
     );
-    assert_eq!(course(&plan), ["down to 3.5", "m1 3.6.14 -> 3.5.33", "m3 3.6.14 -> 3.5.33", "m2 3.6.14 -> 3.5.33"]);
+    assert_eq!(
+        course(&plan),
+        ["enable downgrade to 3.5", "m1 3.6.14 -> 3.5.33", "m3 3.6.14 -> 3.5.33", "m2 3.6.14 -> 3.5.33"]
+    );
 }
 
 #[test]
@@ -71,7 +75,7 @@ fn two_minors_down() {
     );
 }
 
-/// The older release does not read what the newer one wrote: who restores the backup on trial has to be the newer.
+/// The older release cannot read the newer one's backup, so the test restore needs the newer release.
 #[test]
 fn the_release_that_runs_is_needed_for_the_trial_restore() {
     let without = healthy("3.7.1").to("3.6.14");
@@ -91,9 +95,10 @@ fn the_release_that_runs_is_needed_for_the_trial_restore() {
 fn told_to_go_down_and_no_member_is_there_yet() {
     let plan = told().plan().unwrap();
     assert_eq!(course(&plan), ["m1 3.7.1 -> 3.6.14", "m3 3.7.1 -> 3.6.14", "m2 3.7.1 -> 3.6.14"]);
-    // Told, and the cluster version has not moved yet: to be told again is nothing, and it is waited for.
+    // The downgrade is enabled, but the cluster version has not changed yet. Enabling it again is a no-op, and the step
+    // waits for the change.
     let at_once = down().told_down_to("3.6").plan().unwrap();
-    assert_eq!(course(&at_once)[0], "down to 3.6");
+    assert_eq!(course(&at_once)[0], "enable downgrade to 3.6");
 }
 
 #[test]
@@ -101,7 +106,7 @@ fn some_members_are_down_already() {
     let some = || told().runs("m1", "3.6.14").told_down_to("3.6");
     assert_snapshot!(some().planned());
     assert_eq!(course(&some().plan().unwrap()), ["m3 3.7.1 -> 3.6.14", "m2 3.7.1 -> 3.6.14"]);
-    // A leader of 3.5 ends what etcd was told as soon as it leads: the way is the same.
+    // A 3.5 leader clears the downgrade state as soon as it is elected. The plan is the same.
     let early = healthy("3.6.14").to("3.5.33").by(&["3.6.14"]).cluster_at("3.5").runs("m1", "3.5.33");
     assert_eq!(course(&early.plan().unwrap()), ["m3 3.6.14 -> 3.5.33", "m2 3.6.14 -> 3.5.33"]);
 }
@@ -110,14 +115,14 @@ fn some_members_are_down_already() {
 fn all_members_are_down_already() {
     let all = healthy("3.6.14");
     assert_eq!(all.plan().unwrap().kind, Kind::NothingToDo);
-    // The leader has not ended it yet: it is done all the same.
+    // The leader has not cleared the downgrade state yet, but the downgrade is complete.
     assert_eq!(all.told_down_to("3.6").plan().unwrap().kind, Kind::NothingToDo);
 }
 
 #[test]
 fn the_next_leg_begins_while_the_one_before_is_still_enabled() {
     let plan = healthy("3.6.14").to("3.5.33").by(&["3.6.14"]).told_down_to("3.6").plan().unwrap();
-    assert_eq!(course(&plan)[0], "down to 3.5");
+    assert_eq!(course(&plan)[0], "enable downgrade to 3.5");
 }
 
 #[test]
@@ -125,17 +130,17 @@ fn a_change_of_mind_before_the_first_member() {
     let back = told().to("3.7.1");
     assert_snapshot!(back.planned());
     let plan = back.plan().unwrap();
-    assert_eq!((plan.kind, course(&plan)), (Kind::Upgrade, vec!["not to 3.6".to_owned()]));
-    // The cluster version has not moved yet.
+    assert_eq!((plan.kind, course(&plan)), (Kind::Upgrade, vec!["cancel downgrade to 3.6".to_owned()]));
+    // The cluster version has not changed yet.
     let early = healthy("3.7.1").told_down_to("3.6").plan().unwrap();
-    assert_eq!(course(&early), ["not to 3.6"]);
+    assert_eq!(course(&early), ["cancel downgrade to 3.6"]);
 }
 
 #[test]
 fn a_change_of_mind_in_the_middle() {
     let back = told().runs("m1", "3.6.14").told_down_to("3.6").to("3.7.1");
-    assert_eq!(course(&back.plan().unwrap()), ["not to 3.6", "m1 3.6.14 -> 3.7.1"]);
-    // Cancelled, and thought better of once more.
+    assert_eq!(course(&back.plan().unwrap()), ["cancel downgrade to 3.6", "m1 3.6.14 -> 3.7.1"]);
+    // The downgrade was canceled and is then declared again.
     let again = told().runs("m1", "3.6.14").every_etcd(|etcd| etcd.downgrade_to = None);
     assert_eq!(course(&again.plan().unwrap()), ["m3 3.7.1 -> 3.6.14", "m2 3.7.1 -> 3.6.14"]);
 }
@@ -157,7 +162,7 @@ fn a_member_that_is_down_in_the_middle_is_started_on_what_it_has() {
     });
     let plan = on_older.plan().unwrap();
     assert_eq!(course(&plan), ["start m3", "m1 3.7.1 -> 3.6.14", "m2 3.7.1 -> 3.6.14"]);
-    // The newer binary, which is kept, is put back should it not come up.
+    // If the member fails to start, it is rolled back to the kept newer binary.
     let started = plan.steps().find_map(|step| match &step.action {
         Action::Member(action) if action.only_starts() => Some(action.clone()),
         _ => None,
@@ -171,7 +176,7 @@ fn an_older_binary_is_not_started_before_the_cluster_version_has_come_down() {
     assert_snapshot!(down().stopped_with_new_binary("m3").refused("binary-on-disk"));
 }
 
-/// Found by the simulation: the last member of a way up was down with the newer binary in place, and a lower version declared.
+/// The last member of an upgrade may be down with the newer binary installed when a lower version is declared.
 #[test]
 fn where_the_cluster_version_is_about_to_move_the_way_up_is_finished_first() {
     let moving = down().cluster_at("3.6");
@@ -206,7 +211,8 @@ fn what_etcd_has_no_way_down_to() {
     healthy("3.4.45").to("3.3.27").refused("no-step-down");
 }
 
-/// A 3.4 binary bears a 3.5 cluster by an option that 3.5 does not know: it is set together with the binary.
+/// A 3.4 binary accepts a 3.5 cluster only with an option that 3.5 does not recognize, so the option is set with the
+/// binary.
 #[test]
 fn down_to_3_4_members_are_told_to_bear_the_cluster() {
     let there = || healthy("3.5.33").to("3.4.45").by(&["3.5.33"]).every_facts(by_its_unit);
@@ -217,7 +223,7 @@ fn down_to_3_4_members_are_told_to_bear_the_cluster() {
     assert_snapshot!(allowed.planned());
 }
 
-/// Cut off with the first member, before the cluster version has come down; and somebody thinks better of it.
+/// The downgrade was interrupted at the first member, before the cluster version dropped, and the user then reverts it.
 #[test]
 fn a_member_that_went_to_3_4_alone_is_taken_up_again() {
     let option = KNOWLEDGE.rung_down_from(Minor::new(3, 5)).and_then(crate::knowledge::Rung::borne_by).unwrap();
@@ -247,7 +253,7 @@ fn a_3_4_release_that_cannot_bear_the_cluster_is_not_given_an_option_that_it_lac
     there.refused("downgrade-3.5-3.4");
 }
 
-/// Which minors can be gone down is knowledge; over all pairs, no other is.
+/// Across all pairs of minor versions, exactly the downgrades in the knowledge are planned.
 #[test]
 fn only_rungs_that_etcd_has_a_way_down_for_are_gone_down() {
     let minors = KNOWLEDGE.minors();
@@ -281,7 +287,7 @@ fn feature_gates_and_options_that_the_older_version_does_not_know() {
     assert_snapshot!(below().option("m2", "feature-gates", "InitialCorruptCheck=true").refused("option-removed"));
     let renamed = below().option("m1", "compact-hash-check-time", "1m").refused("option-removed");
     assert!(renamed.contains("--experimental-compact-hash-check-time=1m"), "{renamed}");
-    // In a config file it is ignored without a word.
+    // In a config file, the option is silently ignored.
     let source =
         OptionSource::ConfigFile { key: "watch-progress-notify-interval".to_owned(), yaml_type: "string".to_owned() };
     let ignored = below().option_from("m1", "watch-progress-notify-interval", "10m", source).planned();
@@ -300,7 +306,7 @@ fn two_minors_down_with_an_option_that_is_declared_as_the_lower_one_calls_it() {
     });
     let planned = below.planned();
     let written: Vec<&str> = planned.lines().filter(|line| line.contains("+ExecStart=")).collect();
-    assert_eq!(written.len(), 3, "once for each, with 3.5: {planned}");
+    assert_eq!(written.len(), 3, "one rewrite for each member, on the leg to 3.5: {planned}");
     assert!(written.iter().all(|line| line.ends_with(" --experimental-initial-corrupt-check=true")), "{planned}");
 }
 

@@ -1,4 +1,4 @@
-//! Members that are down, and clusters that are not well.
+//! Stopped members and unhealthy clusters.
 
 use insta::assert_snapshot;
 
@@ -15,7 +15,7 @@ fn a_member_down_before_the_first_rung_is_somebody_elses_to_look_at() {
     assert_snapshot!(ended.refused("members-healthy"));
 }
 
-/// The run that stopped it was somebody else's: what it did is on the host.
+/// A run from another machine stopped it, as the staged release on the host shows.
 #[test]
 fn a_member_down_where_the_new_release_lies_ready_is_brought_up_first() {
     let begun = healthy("3.1.20").to("3.2.32").down("m3").host("m3", |host| {
@@ -60,7 +60,7 @@ fn two_of_five_are_down() {
 
 #[test]
 fn a_member_down_where_nothing_is_to_be_upgraded_is_started() {
-    // To start it takes nothing of the release.
+    // Starting the member needs no release.
     assert_snapshot!(healthy("3.2.32").down("m1").nowhere("https://mirror.example: connection refused").planned());
 }
 
@@ -81,13 +81,13 @@ fn two_members_down_are_started_together() {
 
 #[test]
 fn a_leader_without_quorum_is_none() {
-    // m2 led, and says that it still does.
+    // m2 was the leader and still claims to be.
     let one = healthy("2.1.1").to("2.2.5").down("m1").down("m3").cut_off();
     let plan = one.plan().unwrap();
     assert_eq!(plan.summary.leader, None);
     let first = plan.steps().next().unwrap();
     assert!(matches!(&first.action, Action::StartTogether { members } if *members == [name("m1"), name("m3")]));
-    assert!(!one.planned().contains("m2 as leader"));
+    assert!(!one.planned().contains("m2 as the leader"));
 }
 
 #[test]
@@ -115,7 +115,7 @@ fn a_process_that_does_not_answer() {
     assert_snapshot!(silent.refused("member-answers"));
 }
 
-/// It came back with what it had before the others were restored.
+/// The member returned with its data from before the others were restored.
 #[test]
 fn a_process_that_does_not_answer_and_has_data_of_another_cluster() {
     let mut silent = healthy("3.1.20").facts("m3", |facts| {
@@ -168,7 +168,7 @@ fn a_member_is_unhealthy() {
 #[test]
 fn there_is_no_space_left_in_the_quota() {
     let full = healthy("3.3.27").to("3.4.45").alarm("NOSPACE", 2);
-    // From 3.3 on a member with an alarm in the cluster says that it is not healthy: that follows from the alarm.
+    // From 3.3 on, members report unhealthy while an alarm is active, so that is not a separate refusal.
     let full = full.every_etcd(|etcd| etcd.unhealthy = Some("{\"health\":\"false\"}".to_owned()));
     assert_snapshot!(full.refused("no-alarm"));
 }
@@ -202,7 +202,7 @@ fn the_cluster_version_is_not_decided() {
     assert_snapshot!(young.refused("cluster-version-decided"));
 }
 
-/// Found by the simulation: somebody had put a later release there, and it was started on the data of an older one.
+/// A release outside the upgrade path must not be started on the data of an older one.
 #[test]
 fn a_member_down_on_a_release_that_is_not_on_the_way() {
     let astray = |release: &str| {

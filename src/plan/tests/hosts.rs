@@ -45,7 +45,7 @@ fn no_room_for_a_copy_of_a_wal_directory_on_a_disk_of_its_own() {
     there(Bytes::mebi(300)).planned();
 }
 
-/// All places of m3 on one file system.
+/// Returns a cluster in which all paths of m3 are on one file system.
 fn on_one_disk(free: Bytes) -> Situation {
     rung().host("m3", |host| {
         let device = Some(Device(0x803));
@@ -59,7 +59,7 @@ fn on_one_disk(free: Bytes) -> Situation {
 
 #[test]
 fn each_has_room_and_all_together_have_none() {
-    // 61 MB of releases, 31 MB beside the binary, 186 MB of a copy, 64 MB to spare.
+    // 61 MB of releases, 31 MB next to the binary, a 186 MB copy, and 64 MB of headroom.
     assert_snapshot!(on_one_disk(Bytes::mebi(300)).refused("disk-room"));
     on_one_disk(Bytes::mebi(400)).planned();
 }
@@ -131,7 +131,7 @@ fn the_unit_is_not_enabled_and_stops_too_soon() {
 
 #[test]
 fn the_process_runs_in_another_unit() {
-    // As observe sees it: the declared unit's process is none of those that look like etcd.
+    // As `observe` reports it: no etcd process belongs to the declared unit.
     let elsewhere = rung().host("m3", |host| {
         host.processes[0].unit = Some("etcd-old.service".to_owned());
         host.processes[0].is_declared_member = false;
@@ -147,7 +147,7 @@ fn a_system_that_cannot_be_written_to() {
     rung().facts("m2", |facts| facts.binary.read_only = true).refused("binary-replaceable");
 }
 
-/// Some fetch it anew at each start.
+/// Some units fetch the binary again at each start.
 #[test]
 fn a_unit_that_handles_the_binary_before_each_start() {
     let with = |line: &str| {
@@ -158,8 +158,8 @@ fn a_unit_that_handles_the_binary_before_each_start() {
         })
     };
     let installs = with("ExecStartPre=+/usr/bin/install -m 755 /opt/dist/etcd /usr/bin/etcd").planned();
-    assert!(installs.contains("handles the binary as it starts"), "{installs}");
-    assert!(!with("ExecStartPre=/bin/mkdir -p /var/lib/etcd").planned().contains("handles the binary"));
+    assert!(installs.contains("refers to the binary before each start"), "{installs}");
+    assert!(!with("ExecStartPre=/bin/mkdir -p /var/lib/etcd").planned().contains("refers to the binary"));
 }
 
 #[test]
@@ -171,7 +171,7 @@ fn the_member_runs_in_a_container() {
     assert_snapshot!(contained.refused("member-in-unit"));
 }
 
-/// The unit of the runtime is for those that have none of their own.
+/// The runtime's unit is only the default for members without their own.
 #[test]
 fn a_member_that_has_its_own_unit_is_held_against_that_one() {
     let own = rung()
@@ -187,7 +187,7 @@ fn a_member_answers_and_no_process_is_seen() {
     assert_snapshot!(rung().host("m3", |host| host.processes.clear()).refused("member-in-unit"));
 }
 
-/// Of another cluster on the same hosts, and started by a link.
+/// The other etcd belongs to another cluster on the same hosts, and is started through a symlink.
 #[test]
 fn another_etcd_is_started_from_the_same_file() {
     for link_target in [Some("/opt/etcd-v3.1.20/etcd".to_owned()), None] {
@@ -195,7 +195,7 @@ fn another_etcd_is_started_from_the_same_file() {
     }
 }
 
-/// Without a target one of the folders is a link.
+/// With no `link_target`, one of the parent directories is the symlink.
 fn is_warned_of_another(link_target: Option<String>) {
     let there = rung().host("m3", |host| {
         host.member.as_mut().unwrap().binary.link_target = link_target;
@@ -264,7 +264,7 @@ fn with_peer_tls(ip_addresses: &[&str]) -> Situation {
 #[test]
 fn a_peer_certificate_without_the_address_of_its_host() {
     assert_snapshot!(with_peer_tls(&["127.0.0.1"]).refused("peer-certificates-name-hosts"));
-    // Peers that are not asked for certificates show none.
+    // Peers present no certificate unless one is required.
     let unasked = with_peer_tls(&["127.0.0.1"]).every_facts(|facts| {
         facts.options.retain(|option| option.name != "peer-client-cert-auth");
     });
@@ -283,9 +283,7 @@ fn a_peer_certificate_whose_names_lead_elsewhere() {
     let told = by_name(&["m1", "m2"]).refused("peer-certificates-name-hosts");
     let told = told.split_whitespace().collect::<Vec<_>>().join(" ");
     assert!(
-        told.contains(
-            "names [10.9.9.9, m3.example], and m1 and m2 find 10.0.0.13, from where m3 talks to its peers, under none"
-        ),
+        told.contains("names [10.9.9.9, m3.example], but m1 and m2 resolve none of these names to 10.0.0.13"),
         "{told}"
     );
 }
@@ -325,20 +323,20 @@ fn a_plan_rests_on_the_certificates_as_they_are() {
     assert_eq!(basis::differences(&planned, &planned), Vec::<String>::new());
     let differences = basis::differences(&planned, &changed);
     assert_eq!(differences.len(), 1, "{differences:?}");
-    assert!(differences[0].starts_with("m3: certificates and keys was sha256 "), "{differences:?}");
+    assert!(differences[0].starts_with("m3: digest of its certificates and keys was sha256 "), "{differences:?}");
 }
 
-/// Somebody has copied a data directory, or mistaken one for another.
+/// An operator copied a data directory, or mixed two up.
 #[test]
 fn a_member_is_not_started_on_the_data_of_another() {
     let down = || healthy("3.2.32").down("m1");
     let of = |id| down().facts("m1", |facts| facts.data_dir.member_id = Some(member_id(id)));
     assert_eq!(of(1).plan().unwrap().members_changed(), 1);
-    assert!(of(3).refused("data-of-one-cluster").contains("its data is that of m3"));
+    assert!(of(3).refused("data-of-one-cluster").contains("its data belongs to m3"));
     let all_down = ["m1", "m2", "m3"].iter().fold(healthy("3.2.32").managed(), |there, name| there.down(name));
     let copied = all_down.every_facts(|facts| facts.data_dir.member_id = Some(member_id(1)));
     copied.refused_by(&["data-of-one-cluster", "data-of-one-cluster", "data-of-one-cluster"]);
-    // Two have changed places while nobody serves: what lies beside the data tells whose it was.
+    // Two data directories are swapped while no member is serving. The rollback points show the real owners.
     let of_members = |ids: [usize; 3]| {
         (1..).zip(ids).fold(super::rollback::completed("3.1.20", "3.2.32").managed(), |there, (own, id)| {
             let there = there.down(NAMES[own - 1]);
@@ -353,22 +351,22 @@ fn a_member_is_not_started_on_the_data_of_another() {
     of_members([2, 1, 3]).refused_by(&["data-of-one-cluster", "data-of-one-cluster"]);
 }
 
-/// Started without its data a member begins anew, and all of them together a new, empty cluster.
+/// A member without its data starts empty, and if all do, they form a new, empty cluster.
 #[test]
 fn a_plan_rests_on_the_data_of_members_that_are_down() {
     let down = || NAMES.iter().fold(healthy("3.2.32").managed(), |there, member| there.down(member));
     let of = |there: &Situation| basis::of(&there.inventory);
     let gone = down().facts("m1", |facts| facts.data_dir.has_member = false);
-    assert_eq!(basis::differences(&of(&down()), &of(&gone)), ["m1: data in it was yes, is no"]);
+    assert_eq!(basis::differences(&of(&down()), &of(&gone)), ["m1: data present was yes, is now no"]);
     let of_cluster = |id| down().facts("m2", |facts| facts.data_dir.cluster_id = Some(ClusterId(id)));
     let differences = basis::differences(&of(&of_cluster(7)), &of(&of_cluster(8)));
     assert_eq!(differences.len(), 1, "{differences:?}");
-    assert!(differences[0].starts_with("m2: the cluster that its data is of was "), "{differences:?}");
+    assert!(differences[0].starts_with("m2: cluster ID of its data was "), "{differences:?}");
     let of_member = |id| down().facts("m2", |facts| facts.data_dir.member_id = Some(member_id(id)));
     let differences = basis::differences(&of(&of_member(2)), &of(&of_member(3)));
     assert_eq!(differences.len(), 1, "{differences:?}");
-    assert!(differences[0].starts_with("m2: the member that its data is of was "), "{differences:?}");
-    // Of a member that runs, etcd says it.
+    assert!(differences[0].starts_with("m2: member ID of its data was "), "{differences:?}");
+    // A running member reports its IDs itself.
     let runs = healthy("3.2.32").facts("m2", |facts| facts.data_dir.cluster_id = Some(ClusterId(7)));
     assert_eq!(basis::differences(&of(&healthy("3.2.32")), &of(&runs)), Vec::<String>::new());
 }
@@ -383,7 +381,7 @@ fn the_binary_of_a_member_that_runs_is_gone() {
         })
     };
     assert_snapshot!(gone(rung()).refused("binary-on-disk"));
-    // Also where nothing is to be upgraded: the next restart would not come back.
+    // Also refused if nothing is to be upgraded, because the next restart would fail.
     gone(healthy("3.2.32")).refused("binary-on-disk");
 }
 
@@ -397,15 +395,15 @@ fn no_room_to_start_again_where_no_rollback_point_is_taken() {
 fn what_a_host_says_to_do_stands_where_a_person_looks_for_it() {
     let mut away = rung().unreachable("m3");
     away.view("m3").host = Seen::Unknown { why: "h3: cannot connect: no route".to_owned() };
-    away.view("m3").failure.hints = vec!["see that the host is up".to_owned()];
+    away.view("m3").failure.hints = vec!["check that the host is up".to_owned()];
     let refusals = away.plan().unwrap_err();
     assert_eq!(
         (refusals[0].seen.as_str(), refusals[0].fix.as_str()),
-        ("h3: cannot connect: no route", "see that the host is up; then plan again")
+        ("h3: cannot connect: no route", "check that the host is up; then plan again")
     );
 }
 
-/// The backup goes to the machine that quorate runs on, and is restored there on trial.
+/// The backup and its test restore are stored on the machine that runs quorate.
 #[test]
 fn no_room_where_quorate_runs() {
     let with = |verify: Verify, backups: Bytes, trials: (Bytes, Device)| {
@@ -420,15 +418,15 @@ fn no_room_where_quorate_runs() {
     };
     let (little, enough, plenty) = (Bytes::mebi(100), Bytes::mebi(110), Bytes::mebi(10_000));
     let told = with(Verify::Hash, little, (little, Device(1))).refused("disk-here");
-    assert!(told.contains("100 MB free on this machine") && !told.contains("trial restore in"), "{told}");
+    assert!(told.contains("100 MB free on the machine") && !told.contains("test restore in"), "{told}");
     with(Verify::Hash, enough, (little, Device(1))).planned();
     let told = with(Verify::Restore, plenty, (enough, Device(2))).refused("disk-here");
-    assert!(told.contains("trial restore in") && !told.contains("for the backup in"), "{told}");
-    // One disk has to take both.
+    assert!(told.contains("test restore in") && !told.contains("for the backup in"), "{told}");
+    // On a single disk, both must fit together.
     let told = with(Verify::Restore, Bytes::mebi(250), (Bytes::mebi(250), Device(1))).refused("disk-here");
-    assert!(told.contains("trial restore in") && told.contains("for the backup in"), "{told}");
+    assert!(told.contains("test restore in") && told.contains("for the backup in"), "{told}");
     with(Verify::Restore, plenty, (plenty, Device(1))).planned();
-    // So it is for a backup at a person's wish.
+    // The same applies to a standalone backup.
     let refused = backed_up(&with(Verify::Hash, little, (little, Device(1)))).unwrap_err();
     assert_eq!(refused.iter().map(|refusal| refusal.rule.as_str()).collect::<Vec<_>>(), ["disk-here"]);
     backed_up(&with(Verify::Hash, enough, (little, Device(1)))).unwrap();
@@ -442,12 +440,12 @@ fn what_stays_beside_a_binary_is_told() {
     });
     let warnings = there.plan().unwrap().warnings;
     let told = |rule: &str| warnings.iter().find(|note| note.rule == rule).unwrap().text.clone();
-    assert!(told("binary-folder").contains("named for 3.1.20"), "{}", told("binary-folder"));
+    assert!(told("binary-folder").contains("named after 3.1.20"), "{}", told("binary-folder"));
     let linked = rung().facts("m3", |facts| facts.binary.link_target = Some("/opt/etcd-v3.1.20/etcd".to_owned()));
     let warnings = linked.plan().unwrap().warnings;
     let notes: Vec<_> = warnings.iter().filter(|note| note.rule.starts_with("binary-")).collect();
     assert!(
-        matches!(notes.as_slice(), [one] if one.text.contains("will lead to") && one.text.contains("3.2.32/etcd")),
+        matches!(notes.as_slice(), [one] if one.text.contains("will point to") && one.text.contains("3.2.32/etcd")),
         "{notes:?}"
     );
     assert!(told("etcdctl-stays").starts_with("/usr/bin/etcdctl stays"), "{}", told("etcdctl-stays"));

@@ -1,4 +1,4 @@
-//! How long the planner takes for a cluster far larger than any: `tests/bench/planner.sh` runs this.
+//! Times the planner on an unrealistically large cluster. `tests/bench/planner.sh` runs this.
 
 use std::time::Instant;
 
@@ -6,7 +6,7 @@ use super::builders::*;
 
 const TURNS: usize = 21;
 
-/// A value of `/proc/self/status`, in kB.
+/// Returns a value from `/proc/self/status`, in kB.
 fn memory(name: &str) -> u64 {
     let status = std::fs::read_to_string("/proc/self/status").unwrap();
     let row = status.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':')).unwrap();
@@ -20,7 +20,7 @@ fn three_rungs() {
     let situation = of_members("3.4.23", members).to("3.7.1").by(&["3.5.33", "3.6.14"]);
     let mut took = Vec::new();
     let before = memory("VmRSS");
-    // The highest mark of the memory begins anew.
+    // Reset the peak memory counter.
     std::fs::write("/proc/self/clear_refs", "5").unwrap();
     let mut steps = 0;
     for _ in 0..TURNS {
@@ -32,7 +32,8 @@ fn three_rungs() {
     }
     took.sort();
     println!(
-        "{members} members, 3.4.23 -> 3.7.1, {steps} steps in the first rung: {:.1} ms (median of {TURNS}; {:.1} to {:.1}), {:.1} MB above what was there",
+        "{members} members, 3.4.23 -> 3.7.1, {steps} steps in the first rung: {:.1} ms (median of {TURNS}; {:.1} to \
+         {:.1}), {:.1} MB above the baseline",
         took[TURNS / 2].as_secs_f64() * 1e3,
         took[0].as_secs_f64() * 1e3,
         took[TURNS - 1].as_secs_f64() * 1e3,

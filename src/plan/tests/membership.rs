@@ -1,4 +1,4 @@
-//! Who is a member, by the spec, by the cluster, and by the hosts.
+//! Membership according to the spec, the cluster and the hosts.
 
 use insta::assert_snapshot;
 
@@ -28,7 +28,7 @@ fn a_declared_member_that_the_cluster_has_removed() {
     assert_snapshot!(removed.refused("member-listed"));
 }
 
-/// Nobody is to remove it: by its peer URLs it is the one that is declared.
+/// Its peer URLs identify it as the declared member, so the hint must not suggest removing it.
 #[test]
 fn a_member_that_is_down_and_goes_by_another_name() {
     let named = |etcd: &mut EtcdFacts| etcd.members[2].name = "db-c".to_owned();
@@ -51,7 +51,8 @@ fn members_of_two_clusters() {
     assert_snapshot!(stranger.refused("one-cluster"));
 }
 
-/// What `apt install etcd-server` leaves on each host: its list names `localhost` alone, so all have the same ids.
+/// The state after `apt install etcd-server` on each host: each member list has only `localhost`, so all have the same
+/// IDs.
 #[test]
 fn hosts_that_each_run_a_cluster_of_their_own() {
     let apart = (2..=3).fold(healthy("3.4.23").to("3.5.33"), |all, number| {
@@ -119,7 +120,7 @@ fn a_label_that_is_not_the_name_that_etcd_knows() {
         }
     });
     assert_snapshot!(renamed.refused("member-named"));
-    // Also where there is nothing to do.
+    // Also refused if there is nothing to do.
     let mut same = renamed;
     same = same.to("3.1.20");
     same.refused("member-named");

@@ -1,5 +1,5 @@
-//! The planner as a whole: each situation that a cluster may be in, and the plan or the refusals that a person gets to
-//! read for it; and what holds of every plan, over random clusters.
+//! Tests of the whole planner: the plan or refusals for each state that a cluster can be in, and invariants of all
+//! plans over random clusters.
 
 mod advice;
 mod anew;

@@ -1,4 +1,4 @@
-//! Specs that declare options which the new version has dropped, as earlier releases of `import` wrote them.
+//! Specs that declare options that the new version has dropped, as earlier releases of `import` wrote them.
 
 use super::builders::*;
 use super::config_file::with_lines;

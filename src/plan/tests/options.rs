@@ -1,4 +1,4 @@
-//! Options that the new version does not take.
+//! Options that the new version does not accept.
 
 use insta::assert_snapshot;
 
@@ -17,13 +17,13 @@ fn a_listen_url_with_a_name() {
 
 #[test]
 fn a_listen_url_with_a_name_where_the_member_is_done() {
-    // It runs with it: whatever the rule says, this rung does not bring it.
+    // The member already runs with the option, so this rung does not introduce the violation.
     healthy("3.2.20").to("3.2.32").runs("m1", "3.2.32").option("m1", "listen-client-urls", "http://x:2379").planned();
 }
 
 #[test]
 fn options_that_are_there_and_empty_are_not_set() {
-    // As in the sample of a config file that comes with etcd.
+    // As in etcd's sample config file.
     let there = healthy("3.1.20").to("3.2.32").option("m1", "initial-cluster", "m1=http://10.0.0.11:2380");
     let sample = there.clone().option("m1", "discovery", "").option("m1", "discovery-srv", "");
     sample.planned();
@@ -35,7 +35,7 @@ fn a_removed_option_as_an_argument() {
     assert_snapshot!(to_3_4().option("m1", "ca-file", "/etc/etcd/ca.crt").refused("option-removed"));
 }
 
-/// A member that was restarted with what only the new version takes would not come up.
+/// A member restarted with an option that only the new version accepts would fail to start.
 #[test]
 fn what_takes_its_place_is_written_now_only_where_the_present_version_takes_it() {
     let told = |from: &str, to: &str, option: &str, value: &str| {
@@ -43,10 +43,11 @@ fn what_takes_its_place_is_written_now_only_where_the_present_version_takes_it()
         text.split_whitespace().collect::<Vec<_>>().join(" ")
     };
     let later = told("3.4.23", "3.5.33", "experimental-backend-bbolt-freelist-type", "array");
-    let advice = "remove it (3.4.23 does not take --backend-bbolt-freelist-type=array: write that once 3.5.33 runs)";
+    let advice =
+        "remove it (3.4.23 does not accept --backend-bbolt-freelist-type=array, so add that once 3.5.33 is running)";
     assert!(later.contains(advice), "{later}");
     let down = told("3.6.14", "3.5.33", "feature-gates", "InitialCorruptCheck=true");
-    let advice = "write --experimental-initial-corrupt-check=true instead; restart the member while it runs 3.6.14";
+    let advice = "write --experimental-initial-corrupt-check=true instead; restart the member on 3.6.14";
     assert!(down.contains(advice), "{down}");
     let now = told("3.3.27", "3.4.45", "ca-file", "/etc/etcd/ca.crt");
     assert!(now.contains("write --client-cert-auth=true --trusted-ca-file=/etc/etcd/ca.crt instead"), "{now}");
@@ -75,12 +76,13 @@ fn a_removed_option_in_the_environment() {
 
 #[test]
 fn a_removed_option_in_the_environment_that_guards() {
-    // As an argument the new binary would exit; from the environment it is dropped, and clients need no certificate.
+    // As an argument it would make the new binary exit. In the environment it is ignored, so clients would no longer
+    // need a certificate.
     let set = to_3_4().option_from("m1", "ca-file", "/etc/etcd/ca.crt", OptionSource::Environment);
     assert_snapshot!(set.clone().refused("option-that-guards"));
     let half = set.option("m1", "trusted-ca-file", "/etc/etcd/ca.crt");
     half.clone().refused("option-that-guards");
-    // What takes its place is there already: nothing is lost.
+    // The replacement is already set, so no protection is lost.
     half.option("m1", "client-cert-auth", "true").planned();
 }
 
@@ -93,7 +95,7 @@ fn what_is_warned_of_on_several_members_is_said_once() {
     assert_eq!(planned.matches("debug is set").count(), 1, "{planned}");
 }
 
-/// etcd's own sample of a config file has an empty `ca-file` in both sections.
+/// etcd's sample config file has an empty `ca-file` in both sections.
 #[test]
 fn an_empty_option_is_none() {
     let key = |name: &str| OptionSource::ConfigFile { key: name.to_owned(), yaml_type: "null".to_owned() };
@@ -155,11 +157,11 @@ fn v2_keys_where_the_new_version_does_not_serve_them() {
     let used = to_3_4().v2_data(40, crate::units::Bytes::mebi(1)).started_with("");
     let on_each = "v2-users-set-enable-v2";
     assert_snapshot!(used.refused_by(&[on_each, on_each, on_each]));
-    // Where files may be rewritten, it is set together with the binary.
+    // If rewrites are allowed, the option is set together with the binary.
 
     let rewriting = used.with_rewrites();
     assert!(rewriting.planned().contains("+ExecStart=/usr/bin/etcd --enable-v2=true"), "{}", rewriting.planned());
-    // Unless the spec itself turns it off.
+    // It is refused if the spec itself disables the option.
     let off = rewriting.setting("enable-v2", "false").refused(on_each);
-    assert!(off.contains("take enable-v2 out of `settings`"), "{off}");
+    assert!(off.contains("remove enable-v2 from `settings`"), "{off}");
 }

@@ -27,7 +27,7 @@ fn reinstalled(situation: Situation, member: &str, release: &str) -> Situation {
     })
 }
 
-/// The steps that change a member.
+/// Summarizes the steps that change a member.
 fn changes(plan: &Plan) -> Vec<String> {
     assert!(plan.steps().zip(1..).all(|(step, id)| step.id.0 == id));
     let change = |action: &Action| match action {
@@ -50,7 +50,7 @@ fn one_warning_names_the_package_until_its_advice_is_followed() {
         (PackageManager::Dpkg, "`dpkg-divert --local --no-rename --add /usr/bin/etcd`"),
         (PackageManager::Rpm, "add etcd-server to `exclude=`"),
     ] {
-        let [text] = &warnings(manager, false)[..] else { panic!("not one warning") };
+        let [text] = &warnings(manager, false)[..] else { panic!("expected exactly one warning") };
         assert!(
             text.starts_with("m1, m2 and m3 run /usr/bin/etcd, which belongs to the package etcd-server."),
             "{text}"

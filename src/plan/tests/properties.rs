@@ -1,4 +1,4 @@
-//! What holds of every plan, whatever the cluster is like.
+//! Invariants of every plan, for any cluster.
 
 use std::collections::BTreeSet;
 
@@ -25,12 +25,12 @@ fn voters(plan: &Plan) -> usize {
     plan.basis.member_list.iter().filter(|member| !member.is_learner).count()
 }
 
-/// Promises that can be read off a plan; each is one of those of the design.
+/// Checks the design invariants that can be verified from the plan alone.
 fn check(plan: &Plan) -> Result<(), TestCaseError> {
     for rung in &plan.rungs {
         let stop_at = rung.steps.iter().position(|step| stops(step).is_some());
         if let Some(first) = stop_at {
-            prop_assert!(voters(plan) >= 3, "a member is stopped and there are {} voters", voters(plan));
+            prop_assert!(voters(plan) >= 3, "a member is stopped with only {} voters", voters(plan));
             let backup = rung.steps.iter().position(|step| matches!(step.action, Action::Backup(_)));
             prop_assert!(backup.is_some_and(|backup| backup < first), "no backup before the first stop");
             finished(&rung.steps)?;
@@ -48,7 +48,7 @@ fn check(plan: &Plan) -> Result<(), TestCaseError> {
     let mut stopped = BTreeSet::new();
     for step in plan.steps() {
         for gate in step.before.iter().chain(&step.after) {
-            prop_assert!(!gate.within().is_zero(), "a gate without a bound: {gate:?}");
+            prop_assert!(!gate.within().is_zero(), "gate has no timeout: {gate:?}");
         }
         if let Action::Member(action) = &step.action {
             well_formed(action, step)?;
@@ -62,7 +62,7 @@ fn check(plan: &Plan) -> Result<(), TestCaseError> {
     Ok(())
 }
 
-/// A gate that asks all members stands only where all of them are up, and no member is stopped of whom the others need one more.
+/// Checks that cluster-wide gates appear only where all members are up, and that no stop loses quorum.
 fn nothing_waits_for_a_member_that_is_down(plan: &Plan) -> Result<(), TestCaseError> {
     let basis = plan.basis.members.iter().filter(|(_, member)| member.server_version.is_none());
     let mut down: BTreeSet<_> = basis.map(|(name, _)| name.clone()).collect();
@@ -77,7 +77,7 @@ fn nothing_waits_for_a_member_that_is_down(plan: &Plan) -> Result<(), TestCaseEr
             let left = listed.filter(|member| of_the_rest(&member.name)).count();
             prop_assert!(
                 left > voters(plan) / 2,
-                "{} is stopped, and {left} of {} are left",
+                "stopping {} leaves only {left} of {} voters",
                 action.member,
                 voters(plan)
             );
@@ -94,14 +94,14 @@ fn nothing_waits_for_a_member_that_is_down(plan: &Plan) -> Result<(), TestCaseEr
     Ok(())
 }
 
-/// The last step, but for a comparison, waits for the cluster version.
+/// Checks that the last step, apart from a data comparison, waits for the cluster version.
 fn finished(steps: &[Step]) -> Result<(), TestCaseError> {
     let last = steps.iter().rev().find(|step| !matches!(step.action, Action::CompareData { .. }));
     let Some(Step { action: Action::Finish { minor, .. }, after, .. }) = last else {
         return Err(TestCaseError::fail(format!("the rung ends with {last:?}")));
     };
     let waits = after.iter().any(|gate| matches!(gate, Gate::ClusterVersion { minor: gate, .. } if gate == minor));
-    prop_assert!(waits, "the end does not wait for the cluster version");
+    prop_assert!(waits, "the final step does not wait for the cluster version");
     Ok(())
 }
 
@@ -115,9 +115,9 @@ fn well_formed(action: &MemberAction, step: &Step) -> Result<(), TestCaseError> 
         Gate::RunsVersion { member, version, .. } => *member == action.member && *version == action.to,
         _ => false,
     };
-    prop_assert!(step.after.iter().any(runs), "nobody looks what {} runs then", action.member);
+    prop_assert!(step.after.iter().any(runs), "no gate checks the version of {} after its step", action.member);
     let all_healthy = step.after.iter().any(|gate| matches!(gate, Gate::AllHealthy { .. }));
-    prop_assert!(all_healthy || stops == 0, "nobody looks how the others are");
+    prop_assert!(all_healthy || stops == 0, "no gate checks the health of the other members");
     if of(|operation| matches!(operation, Operation::SwapBinary)) > 0 {
         let wanted = if action.readd.is_some() { Undo::Readd } else { Undo::SwapBack };
         prop_assert_eq!(&step.undo, &wanted);
@@ -126,16 +126,20 @@ fn well_formed(action: &MemberAction, step: &Step) -> Result<(), TestCaseError> 
         let (minor, gates) = (action.to.minor(), &step.before);
         let cluster = gates.iter().any(|gate| matches!(gate, Gate::ClusterVersion { minor: at, .. } if *at == minor));
         let storage = gates.iter().any(|gate| matches!(gate, Gate::StorageReadable { minor: at, .. } if *at == minor));
-        prop_assert!(cluster && storage, "{} is taken down, and nobody looks whether that can be", action.member);
+        prop_assert!(
+            cluster && storage,
+            "{} is downgraded without the cluster version and storage gates",
+            action.member
+        );
     }
     if stops == 1 {
         let quorum = |gate: &Gate| matches!(gate, Gate::QuorumWithout { member, .. } if *member == action.member);
-        prop_assert!(step.before.iter().any(quorum), "{} is stopped without a look at quorum", action.member);
+        prop_assert!(step.before.iter().any(quorum), "{} is stopped without a quorum gate", action.member);
     }
     Ok(())
 }
 
-/// Somewhere on the hosts is data of etcd.
+/// Returns whether any host has etcd data.
 fn holds_data(situation: &Situation) -> bool {
     situation.inventory.members.iter().filter_map(|view| view.host.known()).any(|host| {
         host.member.as_ref().is_some_and(|facts| facts.data_dir.has_member)
@@ -151,7 +155,7 @@ proptest! {
         match situation.plan() {
             Ok(plan) => {
                 check(&plan)?;
-                prop_assert!(plan.kind != Kind::Create || !holds_data(&situation), "data is there, and it is created");
+                prop_assert!(plan.kind != Kind::Create || !holds_data(&situation), "a cluster is created although data exists");
                 prop_assert_eq!(plan.kind == Kind::NothingToDo, plan.is_empty());
                 prop_assert!(!plan_text(&plan, Style::plain(100)).is_empty());
             }
@@ -175,7 +179,7 @@ proptest! {
         prop_assert_eq!(bytes(&situation), bytes(&situation.clone()));
     }
 
-    /// No wish of a spec makes a plan for a cluster that cannot be seen as a whole.
+    /// No spec produces a plan for a cluster with an unreachable host.
     #[test]
     fn a_host_that_is_not_seen_is_never_planned_over(situation in situation(), number in 0..7_usize) {
         let name = situation.inventory.members[number % situation.inventory.members.len()].name.to_string();
@@ -183,7 +187,7 @@ proptest! {
     }
 }
 
-/// The properties above would hold of refusals alone.
+/// The properties above would also pass if every situation were refused.
 #[test]
 fn random_situations_are_neither_all_planned_nor_all_refused() {
     let mut runner = TestRunner::deterministic();

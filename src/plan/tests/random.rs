@@ -1,4 +1,4 @@
-//! Random situations: a healthy cluster, another declared version, and some changes to any of it, likely or not.
+//! Random situations: a healthy cluster, a declared version, and a few likely or unlikely changes to them.
 
 use proptest::prelude::*;
 use proptest::sample::select;
@@ -13,7 +13,7 @@ const VERSIONS: [&str; 14] = [
     "3.6.14", "3.7.1", "3.2.0",
 ];
 
-/// Steps that exist, and some that do not.
+/// Pairs of running and declared versions, both supported and unsupported.
 const STEPS: [(&str, &str); 15] = [
     ("2.0.13", "2.1.3"),
     ("2.1.3", "2.2.5"),
@@ -38,7 +38,7 @@ pub enum Change {
     Cluster(ClusterChange),
 }
 
-/// Of one member or its host.
+/// A change to one member or its host.
 #[derive(Debug, Clone)]
 pub enum MemberChange {
     Down,
@@ -70,7 +70,7 @@ pub enum MemberChange {
     ClusterVersion(Option<&'static str>),
 }
 
-/// Of the spec, or of what all members say.
+/// A change to the spec, or to what all members report.
 #[derive(Debug, Clone)]
 pub enum ClusterChange {
     Managed,

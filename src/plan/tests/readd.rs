@@ -1,5 +1,5 @@
-//! The rung 2.3 -> 3.0: members that have run 3.0 leave the cluster and join it again. The way up with that as its way back, the
-//! way back, and what a run that was cut off in it has left.
+//! The rung 2.3 -> 3.0, in which members that have run 3.0 are rolled back by re-adding them. Covers the upgrade, the
+//! rollback, and the states that an interrupted re-add leaves.
 
 use insta::assert_snapshot;
 
@@ -29,7 +29,7 @@ fn words(operations: &[Operation]) -> Vec<&'static str> {
     operations.iter().map(word).collect()
 }
 
-/// By member, what is done to it.
+/// Returns the operations planned for each member.
 fn done(plan: &Plan) -> Vec<(String, Vec<&'static str>)> {
     let of = |action: &crate::plan::model::MemberAction| (action.member.to_string(), words(&action.operations));
     plan.steps().filter_map(member_of).map(of).collect()
@@ -49,7 +49,7 @@ fn each_step_up_says_how_its_member_would_be_added_again() {
         assert_eq!(before.peer_urls.len(), 1);
         let binary = place.binary.as_ref().unwrap();
         assert_eq!((binary.new_sha256, binary.old_sha256), (etcd_digest("2.3.8"), Some(etcd_digest("3.0.17"))));
-        assert!(action.readds().is_none(), "a step up does not do it");
+        assert!(action.readds().is_none(), "an upgrade step does not perform the re-add");
     }
     assert!(plan.steps().filter(|step| matches!(step.action, Action::Member(_))).all(|step| step.undo == Undo::Readd));
 }
@@ -89,14 +89,14 @@ fn two_of_three_leave_and_join_again_one_by_one_and_the_leader_last() {
     let plan = back(there.clone()).plan();
     let readded = [&["hand-over", "stop"][..], &READDED].concat();
     assert_eq!(done(&plan), [("m1".to_owned(), readded.clone()), ("m3".to_owned(), readded)]);
-    // They get new ids: no gate goes by the list as it was.
+    // Re-added members get new IDs, so no gate may use the old member list.
     let gates: Vec<&Gate> = plan.steps().flat_map(|step| step.before.iter().chain(&step.after)).collect();
     assert!(gates.iter().all(|gate| !matches!(gate, Gate::MemberList { .. })));
     assert!(gates.iter().filter(|gate| matches!(gate, Gate::DeclaredMembers { .. })).count() >= 4);
     assert_snapshot!(back(there).planned());
 }
 
-/// One that was swapped, and never started with it: its data is that of 2.3.
+/// The member's binary was swapped but never started, so its data is still from 2.3.
 #[test]
 fn a_member_that_has_not_run_the_new_binary_only_gets_its_old_one_back() {
     let there = mixed("2.3.8", "3.0.17").stopped_with_new_binary("m3");
@@ -107,7 +107,7 @@ fn a_member_that_has_not_run_the_new_binary_only_gets_its_old_one_back() {
     assert_eq!(of_m3(touched), READDED);
 }
 
-/// With the last one off the list, all that are left run 3.0, and the cluster version moves.
+/// Once the last member is removed, all others run 3.0 and the cluster version advances.
 #[test]
 fn the_last_member_that_3_0_has_touched_has_no_such_way_back() {
     let there = mixed("2.3.8", "3.0.17").stopped_with_new_binary("m2").without_leader();
@@ -117,14 +117,14 @@ fn the_last_member_that_3_0_has_touched_has_no_such_way_back() {
     });
     let touched = there.clone().facts("m2", |facts| facts.data_dir.db_size = Some(crate::units::Bytes::mebi(1)));
     assert_snapshot!(back(touched).after_run("2.3.8", "3.0.17").refused(&["way-back-by-adding-again"]));
-    // Untouched, it comes back as it was, and the others then leave one by one.
+    // If its data is untouched, it restarts on the old binary, and the others are then re-added one at a time.
     let untouched = there.facts("m2", |facts| facts.data_dir.db_size = None);
     let all: Vec<String> =
         done(&back(untouched).after_run("2.3.8", "3.0.17").plan()).into_iter().map(|(name, _)| name).collect();
     assert_eq!(all, ["m2", "m3", "m1"]);
 }
 
-/// A way back was cut off: m3 is down, and its note lies beside its data.
+/// Returns the state after an interrupted rollback: m3 is down, with its marker file next to its data.
 pub(super) fn cut_off() -> (Situation, Replacement) {
     let there = mixed("2.3.8", "3.0.17");
     let plan = back(there.clone()).plan();

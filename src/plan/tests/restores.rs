@@ -1,4 +1,4 @@
-//! Restores: from each kind of backup, onto what is there, onto nothing, and after an earlier try was cut off.
+//! Restores from each kind of backup, onto existing members or empty hosts, and after an interrupted attempt.
 
 use std::collections::BTreeSet;
 
@@ -20,7 +20,7 @@ use crate::view::{Style, refusals_text};
 
 pub(super) const RUN: &str = "20260103T000000Z-0badcafe";
 
-/// A backup that was taken of a version, with v3 keys where that has them.
+/// Returns a backup taken on the given version, with v3 keys if that version has them.
 pub(super) fn backup(of: &str) -> RestoreSource {
     let of = version(of);
     RestoreSource {
@@ -52,7 +52,7 @@ pub(super) fn with_v2(of: &str) -> RestoreSource {
     RestoreSource { v2: Some(v2), ..backup(of) }
 }
 
-/// A restore in a situation: by default nothing lies packed.
+/// A restore request in a situation. By default the controller has no packed data directories.
 pub(super) struct Wanted {
     pub(super) situation: Situation,
     backup: RestoreSource,
@@ -96,12 +96,12 @@ impl Wanted {
 
     #[track_caller]
     pub(super) fn refused(&self, rule: &str) -> String {
-        let refusals = self.plan().expect_err("a plan was made");
+        let refusals = self.plan().expect_err("expected a refusal, but got a plan");
         assert!(refusals.iter().any(|refusal| refusal.rule == rule), "{refusals:?}");
         refusals_text("prod", &refusals, Style::plain(100))
     }
 
-    /// As the notes on the hosts have it once a run of this plan was cut off; all members are down.
+    /// Simulates an interrupted run of this plan: all members are down and have a marker file in `phase`.
     pub(super) fn cut_off(mut self, phase: ReplacementPhase) -> Self {
         let plan = self.plan().unwrap();
         let note = plan.replacement().cloned().unwrap();
@@ -116,13 +116,13 @@ impl Wanted {
     }
 }
 
-/// What the steps do, by the names that a saved plan has.
+/// Returns the steps' action types, as named in a saved plan.
 fn verbs(plan: &Plan) -> Vec<String> {
     let kind = |action: &Action| serde_json::to_value(action).unwrap()["type"].as_str().unwrap().to_owned();
     plan.steps().map(|step| kind(&step.action)).collect()
 }
 
-/// Nothing of the member is on its host any more.
+/// Removes every trace of the member from its host.
 fn absent(mut situation: Situation, member: &str) -> Situation {
     let nobody = empty_hosts("3.5.33").view(member).etcd.clone();
     situation.view(member).etcd = nobody;
@@ -189,7 +189,7 @@ fn all_members_are_down() {
     let down = NAMES.iter().fold(healthy("3.2.32"), |down, member| down.down(member));
     let plan = restore(down, backup("3.2.32")).plan().unwrap();
     assert_eq!(plan.summary.from, Some(version("3.2.32")));
-    assert!(verbs(&plan).contains(&"stop-all".to_owned()), "a member may be started by somebody meanwhile");
+    assert!(verbs(&plan).contains(&"stop-all".to_owned()), "a member may be started between plan and apply");
 }
 
 #[test]
@@ -215,11 +215,11 @@ fn what_another_clusters_backup_costs_is_no_number_of_revisions() {
         note.text.clone()
     };
     let foreign = lost(healthy("3.2.32"), "staging");
-    assert_eq!(foreign, "all that is there now is replaced by what cluster staging held");
+    assert_eq!(foreign, "all current data is replaced by the data of cluster staging");
     let down = healthy("3.2.32").down("m1").down("m2").down("m3");
     assert_eq!(lost(down, "staging"), foreign);
     assert!(lost(healthy("3.2.32"), "prod").contains("revisions"));
-    // Where there is nothing, nothing is replaced.
+    // On empty hosts, nothing is replaced.
     assert!(lost(empty_hosts("3.5.33"), "staging").contains("since 2026-01-01"));
 }
 
@@ -244,7 +244,8 @@ fn cut_off_while_data_was_replaced_it_goes_on_under_the_same_id() {
     }
 }
 
-/// The controller is gone, all have their restored data, and their hosts start them: what clients write then is on their disks.
+/// The controller died after all members got their restored data, and their hosts started them. Later client writes
+/// must be kept.
 #[test]
 fn restored_data_that_is_in_place_is_not_replaced_again() {
     let in_place = |members: &[&str]| {
@@ -263,7 +264,8 @@ fn restored_data_that_is_in_place_is_not_replaced_again() {
     let mut anew = in_place(&["m1", "m2"]);
     anew.begin = Begin::Anew;
     assert_eq!(anew.plan().unwrap().replacement().unwrap().over.as_deref(), Some(RUN));
-    // Cut off between the two renames, and started by its host on nothing: its restored data lies ready still.
+    // The run was interrupted between the two renames, and the host started the member empty. Its restored data is
+    // still staged.
     let mut between = in_place(&NAMES);
     between.situation = between.situation.facts("m3", |facts| facts.data_dir.laid_ready = vec![RUN.to_owned()]);
     between.refused("served-meanwhile");
@@ -280,7 +282,7 @@ fn cut_off_while_members_were_started_nothing_is_replaced_again() {
 fn whatever_phase_members_are_started_in_they_are_only_started() {
     for phase in [ReplacementPhase::Starting, ReplacementPhase::Joining] {
         let mut wanted = restore(healthy("3.1.20"), with_v2("3.1.20")).cut_off(phase);
-        // Nothing is laid any more: neither what was packed nor room for it is asked for.
+        // Nothing is staged any more, so neither the packed data nor disk space for it is needed.
         wanted.situation = wanted.situation.facts("m1", |facts| facts.data_dir.free = Bytes::mebi(1));
         let plan = wanted.plan().unwrap();
         assert_eq!(verbs(&plan), ["start-together", "finish", "compare-restored", "end-replacement"]);
@@ -310,7 +312,7 @@ fn a_note_that_speaks_of_other_folders_is_not_acted_on() {
     elsewhere(fewer).refused("replacement-note");
     let mut anew = elsewhere(m2);
     anew.begin = Begin::Anew;
-    assert!(anew.plan().is_ok(), "what it says is no matter then");
+    assert!(anew.plan().is_ok(), "-anew ignores the marker's content");
     let hostile = |note: &mut Replacement| note.source = "x; rm -rf /".to_owned();
     let told = elsewhere(hostile).refused("replacement-under-way");
     assert!(told.contains("`quorate restore BACKUP`"), "{told}");
@@ -366,7 +368,7 @@ fn a_backup_of_a_full_cluster_is_restored_with_its_alarm() {
     assert!(!waits(&restore(healthy("3.4.23"), backup("3.4.23")).plan().unwrap()));
 }
 
-/// The backup was taken in the middle of a way down: what etcd was told is in it.
+/// A backup taken during a downgrade records that the downgrade is enabled.
 #[test]
 fn a_restored_cluster_is_not_taken_down_any_more() {
     let mut source = backup("3.6.14");
@@ -380,7 +382,7 @@ fn a_restored_cluster_is_not_taken_down_any_more() {
     assert!(without.steps().all(|step| !matches!(step.action, Action::CancelDowngrade(_))));
 }
 
-/// Two clusters would serve.
+/// Otherwise two clusters would be serving.
 #[test]
 fn members_that_are_not_declared_and_have_a_quorum_end_a_restore_before_it_begins() {
     let situation = healthy("3.2.32").every_etcd(|etcd| {
@@ -444,7 +446,7 @@ fn everything_that_takes_time_is_done_while_all_members_run() {
         let after: Vec<&Effect> = effects[stop..].iter().collect();
         let starts = after.iter().position(|effect| **effect == Effect::StartTogether).unwrap();
         let replaced = after[..starts].iter().filter(|effect| matches!(effect, Effect::ReplaceData { .. })).count();
-        assert_eq!(replaced, 3, "no member is started before all are replaced");
+        assert_eq!(replaced, 3, "no member is started before all data is replaced");
         assert!(after[starts..].iter().all(|effect| !matches!(effect, Effect::ReplaceData { .. })));
     }
 }
@@ -456,10 +458,10 @@ fn the_same_input_gives_the_same_plan() {
         wanted.plan().unwrap().digest()
     };
     assert_eq!(digest(Begin::GoOn), digest(Begin::GoOn));
-    assert_eq!(digest(Begin::GoOn), digest(Begin::Anew), "where nothing is under way there is nothing to give up");
+    assert_eq!(digest(Begin::GoOn), digest(Begin::Anew), "-anew makes no difference if no restore is in progress");
 }
 
-/// A plain snapshot file of a Kubernetes cluster.
+/// Returns a plain snapshot file from a Kubernetes cluster.
 fn kubernetes_snapshot(of: &str, bump_revision: Option<u64>) -> RestoreSource {
     let source = backup(of);
     RestoreSource {
@@ -511,8 +513,8 @@ fn a_resumed_restore_keeps_the_bump_that_it_began_with() {
         let plan = resumed(Some(7), asked).plan().unwrap();
         assert_eq!(plan.finished_by(), ["restore", "-bump-revision=7", "/var/backups/my etcd.db"]);
     }
-    assert!(resumed(Some(7), Some(8)).refused("replacement-under-way").contains("began with -bump-revision=7"));
-    assert!(resumed(None, Some(8)).refused("replacement-under-way").contains("began without -bump-revision"));
+    assert!(resumed(Some(7), Some(8)).refused("replacement-under-way").contains("started with -bump-revision=7"));
+    assert!(resumed(None, Some(8)).refused("replacement-under-way").contains("started without -bump-revision"));
     assert!(!revision_warning(&resumed(None, None)).unwrap().contains("-bump-revision"));
     let plan = Wanted { begin: Begin::Anew, ..resumed(Some(7), Some(8)) }.plan().unwrap();
     assert_eq!(plan.replacement().unwrap().bump_revision, Some(8));

@@ -1,4 +1,4 @@
-//! What the spec says of how to go about it.
+//! The options in the spec's `rollout` block.
 
 use insta::assert_snapshot;
 
@@ -20,7 +20,7 @@ fn hold_before_the_point_of_no_return() {
 
 #[test]
 fn a_hold_that_stops_nothing_is_said() {
-    let said = |situation: Situation| situation.planned().contains("hold_before stops nothing here");
+    let said = |situation: Situation| situation.planned().contains("hold_before has no effect here");
     let held =
         |to: &str| healthy("3.1.19").to(to).declared(|cluster| cluster.rollout.hold_before = Some(HoldPoint::NoReturn));
     assert!(said(held("3.1.20")));
@@ -32,17 +32,17 @@ fn a_bound_for_what_clients_are_put_through_stands_among_what_they_notice() {
     let told = |situation: &Situation| situation.plan().unwrap().rungs[0].clients.clone();
     let bound = rung().declared(|cluster| cluster.rollout.availability.max_stall = Some(Span::from_secs(2)));
     let line = told(&bound).into_iter().find(|line| line.contains("max_stall")).unwrap();
-    assert!(line.starts_with("when no member answers for longer than 2s"), "{line}");
+    assert!(line.starts_with("if no member responds for longer than 2s"), "{line}");
     assert!(!told(&rung()).iter().any(|line| line.contains("max_stall")));
 }
 
-/// What the last member's plan says of the hold.
+/// Returns why the plan skips the hold, if it does.
 fn hold_of(situation: &Situation) -> Option<GoesOn> {
     let plan = situation.plan().unwrap();
     plan.rungs[0].no_return.clone().unwrap().goes_on
 }
 
-/// m2 is left.
+/// Returns a cluster with a hold in which only m2 is left to upgrade.
 fn nearly_done() -> Situation {
     let held = rung().declared(|cluster| cluster.rollout.hold_before = Some(HoldPoint::NoReturn));
     held.runs("m1", "3.2.32").runs("m3", "3.2.32")

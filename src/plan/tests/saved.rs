@@ -1,4 +1,4 @@
-//! Saved plans as other programs read them: each kind of plan, saved to a file, is as docs/reference/schema says.
+//! Each kind of saved plan matches docs/reference/schema, which other programs rely on.
 
 use std::collections::BTreeSet;
 
@@ -23,7 +23,7 @@ fn saved(plan: &Plan) -> Value {
     assert_eq!(load(&path).unwrap(), *plan);
     let text = std::fs::read_to_string(&path).unwrap();
     let whole: Value = serde_json::from_str(&text).unwrap();
-    // As the schema says of it: of `plan` as it stands in the file.
+    // As the schema documents, the digest covers `plan` as stored in the file.
     let of_plan = text.trim_end().strip_suffix('}').unwrap().split_once(",\"plan\":").unwrap().1;
     assert_eq!(whole["sha256"], Sha256::of(of_plan.as_bytes()).to_string());
     whole
@@ -58,8 +58,8 @@ fn each_kind_is_as_its_schema_says() {
     }
 }
 
-/// A field that no plan has is not let through anywhere; one may be missing only where it is the key of a map, or left out
-/// when there is nothing to say.
+/// The schema rejects an unknown field anywhere. A field may be missing only if it is a map key or is omitted when
+/// empty.
 #[test]
 fn a_plan_with_a_field_too_many_or_too_few_is_none() {
     let plans = [climb(), back_by_points(), restore(healthy("3.1.20"), with_v2("3.1.20")).plan().unwrap()];

@@ -1,4 +1,4 @@
-//! Options that the new version does not take, rewritten where the spec allows it, and back.
+//! Options that the new version rejects are rewritten if the spec allows it, and reverted on rollback.
 
 use insta::assert_snapshot;
 
@@ -16,7 +16,7 @@ use crate::plan::tests::rollback::{back, completed, mixed};
 use crate::spec::model::{SettingsPolicy, V2Content};
 use crate::units::{Minor, Version};
 
-/// m1 is started with these arguments besides, which stand in its unit.
+/// Adds arguments to m1's unit.
 fn set_in_its_unit(situation: Situation, args: &str) -> Situation {
     situation.facts("m1", |facts| {
         facts.args.extend(args.split_whitespace().map(str::to_owned));
@@ -24,7 +24,7 @@ fn set_in_its_unit(situation: Situation, args: &str) -> Situation {
     })
 }
 
-/// The member's arguments stand in a unit below /etc, which was read.
+/// Puts the member's arguments in a readable unit file under /etc.
 pub fn by_its_unit(facts: &mut MemberFacts) {
     let text = format!("[Service]\nExecStart=/usr/bin/etcd {}\nUser=etcd\n", facts.args.join(" "));
     let path = "/etc/systemd/system/etcd.service".to_owned();
@@ -71,7 +71,7 @@ fn what_is_not_accepted_is_rewritten_in_the_members_step() {
     assert_snapshot!(rewriting(to_3_7()).planned());
 }
 
-/// All at the declared version, by units of their own.
+/// Returns members at the declared version, each with an editable unit that lacks a declared option.
 fn with_other_options() -> Situation {
     rewriting(healthy("3.5.33").every_facts(by_its_unit).setting("snapshot-count", "5000"))
 }
@@ -92,7 +92,7 @@ fn declared_options_are_set_and_members_restarted_one_by_one() {
         assert!(step.keeps_its_binary() && step.operations.len() == 4, "{step:?}");
         assert!(step.operations.iter().zip(restart).all(|(one, is)| is(one)), "{step:?}");
     }
-    // One that has them is left alone; one that only lacks the restart is restarted.
+    // A member that has the options is left alone. One whose file has them still needs a restart.
     let after = |facts: &mut MemberFacts| {
         facts.args.push("--snapshot-count=5000".to_owned());
         by_its_unit(facts);
@@ -102,17 +102,17 @@ fn declared_options_are_set_and_members_restarted_one_by_one() {
     });
     assert_eq!(two_left.plan().unwrap().members_changed(), 2);
     assert!(there.clone().every_facts(after).plan().unwrap().is_empty());
-    // One that is down is started with them, and the others follow in the same run.
+    // A stopped member is started with the options, and the others follow in the same run.
     let down = there.clone().down("m3").plan().unwrap();
     assert_eq!(down.members_changed(), 3);
     assert!(matches!(step_of(&down, "m3").operations[..], [Operation::RewriteSettings, Operation::Start { .. }]));
-    // On the way to another version they come with its binary.
+    // During an upgrade, the options are set together with the new binary.
     let up = there.clone().to("3.6.14").plan().unwrap();
     assert_eq!(up.members_changed(), 3);
     assert!(step_of(&up, "m1").settings.as_ref().unwrap().args.contains(&"--snapshot-count=5000".to_owned()));
-    // In a script they are out of reach.
+    // quorate cannot change options that are set in a script.
     let refused = there.facts("m2", |facts| facts.files.clear()).refused("settings-as-declared");
-    assert!(unwrapped(&refused).contains("hand: "), "{refused}");
+    assert!(unwrapped(&refused).contains("cannot change"), "{refused}");
 }
 
 #[test]
@@ -160,9 +160,9 @@ fn keys_of_the_v2_api_are_given_up_before_3_6_where_the_spec_says_so() {
     assert_eq!(plan.later.len(), 1);
     assert_eq!((&plan.later[0].from, &plan.later[0].to), (&version("3.5.33"), &version("3.6.14")));
     assert_snapshot!(told(&plan));
-    // Who stops below 3.6 has lost nothing.
+    // Stopping before 3.6 deletes nothing.
     assert!(plan.stop_at(Minor::new(3, 5)) && plan.is_empty());
-    // On a climb it comes right before that rung.
+    // In a multi-version upgrade, the deletion comes just before that rung.
     let climb = given_up.runs("m1", "3.4.45").runs("m2", "3.4.45").runs("m3", "3.4.45");
     let climb = climb.every_etcd(|etcd| etcd.cluster_version = Some(Version::new(3, 4, 0)));
     let mut plan = climb.plan().unwrap();
@@ -191,15 +191,15 @@ fn the_v2_api_goes_off_where_nothing_is_in_it() {
     assert_eq!(plan.later.len(), 1);
 }
 
-/// The API is off, and what it had is in the members' store all the same.
+/// The v2 API is disabled, but its keys remain in the members' store.
 #[test]
 fn keys_that_no_api_shows_are_refused_before_3_6_or_brought_back_in_sight_and_deleted() {
     let left = V2Left { keys: 40, first: ["\"/a\"", "\"/b\"", "\"/c\""].map(str::to_owned).to_vec() };
     let there = healthy("3.5.33").to("3.6.14").by(&["3.5.33"]).every_etcd(|etcd| etcd.v2_keys = None);
     let there = there.every_facts(by_its_unit).facts("m2", |facts| facts.data_dir.v2_left = Some(left.clone()));
     let refused = rewriting(there.clone()).refused_by(&["no-v2-content"]);
-    assert!(refused.contains("the members hold 40 keys of the v2 API (\"/a\", \"/b\", \"/c\", …)"), "{refused}");
-    // Who may not change options cannot bring them back in sight either.
+    assert!(refused.contains("the members have 40 v2 keys (\"/a\", \"/b\", \"/c\", …)"), "{refused}");
+    // Without permission to rewrite options, quorate cannot enable the API to reach the keys.
     let given_up = |scene: Situation| scene.declared(|cluster| cluster.rollout.v2_content = V2Content::Delete);
     given_up(there.clone()).refused_by(&["no-v2-content"]);
 
@@ -209,7 +209,7 @@ fn keys_that_no_api_shows_are_refused_before_3_6_or_brought_back_in_sight_and_de
     };
     assert!(serves(step_of(&plan, "m1"), "true"));
     assert!(
-        plan.warnings.iter().any(|note| note.text.starts_with("40 keys of the v2 API (\"/a\"")),
+        plan.warnings.iter().any(|note| note.text.starts_with("the members' data contains 40 v2 keys (\"/a\"")),
         "{:?}",
         plan.warnings
     );
@@ -226,19 +226,19 @@ fn a_file_that_was_changed_since_makes_the_plan_stale() {
     let later = to_3_7().facts("m1", |facts| facts.files[0].text.push_str("# me\n"));
     let differences = crate::plan::basis::differences(&plan.basis, &crate::plan::basis::of(&later.inventory));
     assert_eq!(differences.len(), 1, "{differences:?}");
-    assert!(differences[0].starts_with("m1: files that set its options was"), "{differences:?}");
+    assert!(differences[0].starts_with("m1: digest of its settings files was"), "{differences:?}");
 }
 
 #[test]
 fn what_cannot_be_rewritten_is_refused_with_the_reason() {
     let in_a_script = rewriting(to_3_7()).facts("m1", |facts| facts.files.clear());
     let refused = in_a_script.refused_by(&["option-removed", "option-removed"]);
-    assert!(refused.contains("(by hand: the file that they are set in is not"), "{refused}");
+    assert!(refused.contains("(quorate cannot change it: the file that they are set in is not"), "{refused}");
 }
 
 #[test]
 fn a_member_that_lacks_only_its_new_settings_gets_them_before_it_is_started() {
-    // Cut off between the swap and the change of its unit.
+    // The run was interrupted between the binary swap and the unit rewrite.
     let cut_off = rewriting(to_3_7()).stopped_with_new_binary("m1").host("m1", |host| {
         host.staged.insert(version("3.6.14"), etcd_digest("3.6.14"));
     });
@@ -248,7 +248,8 @@ fn a_member_that_lacks_only_its_new_settings_gets_them_before_it_is_started() {
     assert_eq!(first.from, version("3.6.14"));
 }
 
-/// What an earlier climb wrote went with the member down again, for the older version takes it too. It is no half of what is under way.
+/// Options from an earlier upgrade stayed through a downgrade, because the older version accepts them too. They are not
+/// a half-finished rewrite.
 #[test]
 fn a_member_that_is_down_starts_with_the_file_that_it_ran_with() {
     let climbed = rewriting(rewritten(healthy("3.6.14").to("3.7.1").down("m1").cut_off()));
@@ -280,7 +281,7 @@ fn every_rung_of_a_climb_finds_what_the_one_before_has_left() {
     );
 }
 
-/// With what m1 has after it was rewritten, and the note about what it had.
+/// Gives m1 its rewritten settings and the record of the previous ones.
 fn rewritten(there: Situation) -> Situation {
     let change = step_of(&rewriting(to_3_7()).plan().unwrap(), "m1").settings.clone().unwrap();
     let before = to_3_7().inventory;
@@ -289,7 +290,7 @@ fn rewritten(there: Situation) -> Situation {
     written(there, "m1", ("3.6.14", "3.7.1"), &change)
 }
 
-/// With what a member has after such a change, made on the way from one version to another, and the note about what it had.
+/// Applies `change` to a member, as made between the two versions, and adds the record of its previous settings.
 fn written(there: Situation, member: &str, (from, to): (&str, &str), change: &SettingsChange) -> Situation {
     there.host(member, |host| {
         let facts = host.member.as_mut().unwrap();
@@ -310,7 +311,7 @@ fn written(there: Situation, member: &str, (from, to): (&str, &str), change: &Se
     })
 }
 
-/// As where the binary is part of a read-only system image.
+/// For example, when the binary is part of a read-only system image.
 #[test]
 fn a_restart_for_other_options_puts_no_binary_anywhere() {
     let mut there = rewriting(healthy("3.6.14")).setting("snapshot-count", "5000");
@@ -323,7 +324,7 @@ fn a_restart_for_other_options_puts_no_binary_anywhere() {
     assert!(step_of(&there.plan().unwrap(), "m1").settings.is_some());
 }
 
-/// Each rung may have changed a file, and so may a restart with other options between them.
+/// Each rung may have changed a file, and so may a restart with new options between rungs.
 #[test]
 fn what_several_runs_wrote_goes_back_over_each() {
     let files = to_3_7().inventory.members[0].host.known().unwrap().member.as_ref().unwrap().files.clone();
@@ -349,8 +350,8 @@ fn what_several_runs_wrote_goes_back_over_each() {
     let back = |to: &str| settings::back(&survey.members[0], &version(to));
     let edit = back("3.4.23").unwrap().files.remove(0);
     assert_eq!(edit.apply(&file(&there).text), Some(original));
-    assert_eq!(back("3.5.33"), None, "that is what it has");
-    // The way from there left this file alone.
+    assert_eq!(back("3.5.33"), None, "the file already has that content");
+    // The upgrade from 3.3 did not change this file.
     let edit = back("3.3.27").unwrap().files.remove(0);
     assert!(edit.apply(&file(&there).text).is_some_and(|text| text == texts[0]));
 }
@@ -388,14 +389,14 @@ fn what_was_rewritten_goes_back_with_the_rollback_point() {
 
 #[test]
 fn a_member_that_has_its_old_binary_again_gets_its_old_settings_before_it_is_started() {
-    // The power went: of two renames one was kept.
+    // After a power loss, only one of the two renames persisted.
     let (old, new) = ("--experimental-initial-corrupt-check", "--feature-gates=InitialCorruptCheck=true");
     let there = rewriting(set_in_its_unit(healthy("3.5.33").to("3.6.14").down("m1").cut_off(), old));
     let facts = there.inventory.members[0].host.known().unwrap().member.clone().unwrap();
     let edit = FileEdit::of(&facts.files[0], &facts.files[0].text.replace(old, new)).unwrap();
     let args = facts.args.iter().map(|arg| arg.replace(old, new)).collect();
     let change = SettingsChange { files: vec![edit], args_before: facts.args.clone(), args };
-    // 3.5 does not start with that.
+    // 3.5 does not start with that option.
     let there = written(there, "m1", ("3.5.33", "3.6.14"), &change);
     let plan = there.plan().unwrap();
     let first = step_of(&plan, "m1");
@@ -405,7 +406,7 @@ fn a_member_that_has_its_old_binary_again_gets_its_old_settings_before_it_is_sta
 
 #[test]
 fn what_an_earlier_run_has_rewritten_goes_back_where_the_new_binary_does_not_come_up() {
-    // Cut off after the swap, or while the member was put back.
+    // The run was interrupted after the swap, or during the member's rollback.
     let there = rewritten(healthy("3.6.14").to("3.7.1").stopped_with_new_binary("m1"));
     let there = rewriting(there).host("m1", |host| {
         host.staged.insert(version("3.6.14"), etcd_digest("3.6.14"));
@@ -415,7 +416,7 @@ fn what_an_earlier_run_has_rewritten_goes_back_where_the_new_binary_does_not_com
     assert!(matches!(first.operations[..], [Operation::Start { .. }]), "{first:?}");
     let back = first.settings.as_ref().unwrap().reversed();
     assert!(back.args.iter().any(|arg| arg == "--experimental-initial-corrupt-check"), "{:?}", back.args);
-    assert!(!there.planned().contains("+ExecStart"), "nothing changes before it is started");
+    assert!(!there.planned().contains("+ExecStart"), "no file changes before the member is started");
 }
 
 #[test]
@@ -426,10 +427,10 @@ fn a_config_file_that_the_old_binary_cannot_read_is_found_before_a_member_goes_b
         back(there.option_from("m1", "auto-compaction-retention", "1", source))
     };
     let text = with(mixed("3.2.32", "3.3.27"), "string").refused(&["retention-without-quotes"]);
-    assert!(text.contains("auto-compaction-retention in the config file of m1 is of type string"), "{text}");
+    assert!(text.contains("auto-compaction-retention in the config file of m1 has type string"), "{text}");
     with(completed("3.2.32", "3.3.27"), "string").by_points().refused(&["retention-without-quotes"]);
     with(mixed("3.2.32", "3.3.27"), "int").plan();
-    // 3.0 reads both.
+    // 3.0 accepts both types.
     with(mixed("3.0.17", "3.1.20"), "string").plan();
 }
 
@@ -451,18 +452,19 @@ fn advice_for_a_config_file_names_the_section() {
             facts.options.extend(config_file::options(&config_file::parse(text).unwrap(), None, &KNOWLEDGE));
         })
     };
-    // At the top level they guard nothing.
+    // At the top level, these keys have no effect.
     let misplaced = "client-cert-auth: true\ntrusted-ca-file: /ca\n";
     assert_snapshot!(
         in_file(&format!("{misplaced}client-transport-security:\n  ca-file: /ca\n")).refused("option-that-guards")
     );
     let warnings = in_file(misplaced).plan().unwrap().warnings;
-    let told = "it reads `client-cert-auth: true` below client-transport-security";
+    let told = "expects `client-cert-auth: true` below client-transport-security";
     assert!(warnings.iter().any(|note| note.text.ends_with(told)), "{warnings:?}");
     in_file("auto-compaction-retention:\nclient-transport-security:\n  ca-file: null\n").plan().unwrap();
 }
 
-/// A way down was cut off after m3, between the binary and the files of m1, and the higher version is declared again.
+/// A downgrade finished m3 and was interrupted between m1's binary swap and its rewrite. The higher version is then
+/// declared again.
 #[test]
 fn a_member_gets_the_files_of_the_binary_in_place_and_then_its_own_again() {
     let cases = [

@@ -1,5 +1,5 @@
-//! Members that serve another cluster than the others: nothing is done to them, and nothing is told from them. And who counts
-//! towards quorum.
+//! Members of another cluster are never changed or used as a source of facts. Also covers which members count toward
+//! quorum.
 
 use std::path::Path;
 
@@ -16,7 +16,7 @@ use crate::plan::{Creation, Input, plan_backup};
 use crate::runtime::Templates;
 use crate::units::{ClusterId, Revision};
 
-/// m1 and m2 serve a cluster of their own each, and m3 is down: which is the declared one cannot be told.
+/// Returns a tie: m1 and m2 each serve their own cluster and m3 is down, so the declared cluster cannot be identified.
 fn tied(version: &str) -> Situation {
     healthy(version).stranger("m1").stranger("m2").down("m3")
 }
@@ -52,7 +52,7 @@ fn an_upgrade_is_refused_for_that_alone() {
     tied("3.1.20").to("3.2.32").refused("one-cluster");
 }
 
-/// Its data is looked at before it is started on it.
+/// A member's data is checked before the member is started.
 #[test]
 fn a_member_that_is_down_is_not_started_on_the_data_of_another_cluster() {
     let of = |there: Situation, member: &str, id: ClusterId| {
@@ -63,9 +63,9 @@ fn a_member_that_is_down_is_not_started_on_the_data_of_another_cluster() {
     assert!(of(there.clone(), "m3", own).plan().is_ok());
     let told = of(there.clone(), "m3", ClusterId(0xbad)).refused("data-of-one-cluster");
     let told: Vec<&str> = told.split_whitespace().collect();
-    assert!(told.join(" ").contains("m3 is down, and its data is of cluster bad"), "{told:?}");
+    assert!(told.join(" ").contains("m3 is down, and its data belongs to cluster bad"), "{told:?}");
     back(of(mixed("3.1.20", "3.2.32").down("m1"), "m1", ClusterId(0xbad))).refused(&["data-of-one-cluster"]);
-    // Nobody serves: what they hold must be one cluster's.
+    // If no member is serving, all data must belong to one cluster.
     let all_down = healthy("3.1.20").down("m1").down("m2").down("m3");
     let alike = ["m1", "m2", "m3"].into_iter().fold(all_down, |there, member| of(there, member, own));
     let unlike = of(alike.clone(), "m2", ClusterId(0xbad));
@@ -96,20 +96,20 @@ fn a_member_is_not_added_again_while_a_stranger_might_be_asked_to() {
 #[test]
 fn a_restore_does_not_begin_on_a_stranger() {
     let told = restore(healthy("3.2.32").stranger("m1"), backup("3.2.32")).refused("one-cluster");
-    assert!(told.contains("where they are right, stop the member"), "{told}");
+    assert!(told.contains("If they are right, stop the member"), "{told}");
     restore(tied("3.2.32"), backup("3.2.32")).refused("one-cluster");
-    // Stopped, its data is moved aside as that of the others.
+    // Once it is stopped, its data is moved aside like that of the others.
     assert!(restore(healthy("3.2.32").stranger("m1").down("m1"), backup("3.2.32")).plan().is_ok());
 }
 
-/// One of them may serve its new data, and another its old.
+/// One member may serve its new data and another its old.
 #[test]
 fn a_restore_that_was_cut_off_is_finished_whatever_members_serve() {
     let up_as_stranger = |mut wanted: Wanted| {
         for member in ["m1", "m2"] {
             *wanted.situation.view(member) = healthy("3.2.32").stranger("m1").view(member).clone();
         }
-        // Its cluster has the same names, elsewhere.
+        // The other cluster has the same member names, at different addresses.
         wanted.situation = wanted.situation.etcd("m1", |etcd| {
             etcd.members = (1..=3).map(listed).collect();
             for listed in &mut etcd.members {
@@ -124,7 +124,10 @@ fn a_restore_that_was_cut_off_is_finished_whatever_members_serve() {
         let wanted = up_as_stranger(wanted);
         let plan = wanted.plan().unwrap();
         let text = serde_json::to_string(&plan.rungs).unwrap();
-        assert!(text.contains("http://10.0.0.13:2380") && !text.contains("192.0.2.1"), "peer URLs of the stranger");
+        assert!(
+            text.contains("http://10.0.0.13:2380") && !text.contains("192.0.2.1"),
+            "the plan must not use the other cluster's peer URLs"
+        );
     }
 }
 
@@ -138,7 +141,7 @@ fn a_backup_is_taken_from_the_declared_cluster() {
         refusals.into_iter().map(|refusal| refusal.rule).collect::<Vec<_>>()
     };
     assert_eq!(refused(&tied("3.5.33")), ["one-cluster"]);
-    // One alone cannot tell what was acknowledged last.
+    // A single member cannot confirm that it has all acknowledged writes.
     assert_eq!(refused(&healthy("3.5.33").stranger("m1").down("m3")), ["backup-through-quorum"]);
 }
 
@@ -148,11 +151,15 @@ fn the_declared_cluster_is_that_of_most_then_that_whose_list_names_most() {
     let declared = Some(ClusterId(0xc0ff_ee00));
     assert_eq!(of(&healthy("3.5.33")), declared);
     assert_eq!(of(&healthy("3.5.33").stranger("m1")), declared);
-    assert_eq!(of(&healthy("3.5.33").stranger("m1").stranger("m2")), declared, "three of one each");
-    assert_eq!(of(&healthy("3.5.33").stranger("m1").down("m2").down("m3")), Some(ClusterId(0xbad)), "nobody else");
+    assert_eq!(of(&healthy("3.5.33").stranger("m1").stranger("m2")), declared, "three clusters with one member each");
+    assert_eq!(
+        of(&healthy("3.5.33").stranger("m1").down("m2").down("m3")),
+        Some(ClusterId(0xbad)),
+        "the only serving member"
+    );
     assert_eq!(of(&tied("3.5.33")), None);
     assert_eq!(of(&healthy("3.5.33").down("m1").down("m2").down("m3")), None);
-    // Renamed by now: by peer URLs it names them all.
+    // After a rename, the member list still matches all members by peer URL.
     let renamed = healthy("3.5.33").stranger("m1").down("m3").etcd("m2", |etcd| {
         etcd.members.iter_mut().for_each(|listed| listed.name = format!("db-{}", listed.name));
     });
@@ -178,13 +185,13 @@ fn learners_do_not_count_towards_quorum() {
     let there = m3_learns(healthy("3.5.33"));
     let (later, refused) = one_leader(&there.clone().down("m1"));
     let later = later.unwrap();
-    assert!(!refused && later.starts_with("1 of 2 voters serve, which is no quorum and no leader: m1 is"), "{later}");
-    // With the learner that is down there is still no quorum.
+    assert!(!refused && later.starts_with("1 of 2 voters up, so there is no quorum and no leader: m1 is"), "{later}");
+    // Starting the stopped learner would not restore quorum.
     assert_eq!(one_leader(&there.unreachable("m1").down("m3").without_leader()), (None, true));
-    // Of four voters one serves, and the learner: the first that is put back does not make three.
+    // One of four voters and the learner are up, so rolling back one member does not reach the quorum of three.
     let five = kept(of_members("3.5.33", 5).to("3.6.14"), "3.5.33");
     let five = five.every_etcd(|etcd| etcd.members[4].is_learner = true).etcd("m5", |etcd| etcd.is_learner = true);
     let five = ["m1", "m3", "m4"].iter().fold(five, |five, member| five.stopped_with_new_binary(member));
     let told = back(five).refused(&["no-learner", "one-leader"]);
-    assert!(told.contains("1 of 4 voters serve; a quorum is 3"), "{told}");
+    assert!(told.contains("1 of 4 voters are up; quorum is 3"), "{told}");
 }

@@ -1,4 +1,4 @@
-//! Rungs of a healthy cluster, and those that are half done.
+//! Rungs of a healthy cluster, including partly finished ones.
 
 use insta::assert_snapshot;
 
@@ -55,7 +55,7 @@ fn only_the_leader_is_left() {
 #[test]
 fn all_are_done_and_the_cluster_version_has_not_moved() {
     let done = NAMES.iter().fold(healthy("3.1.20").to("3.2.32"), |done, member| done.runs(member, "3.2.32"));
-    // Nothing of the release is needed any more.
+    // The release is no longer needed.
     assert_snapshot!(done.nowhere("https://mirror.example: connection refused").planned());
 }
 
@@ -81,12 +81,11 @@ fn a_file_that_somebody_put_there_is_never_thrown_away_by_a_swap() {
         })
     };
     assert_snapshot!(other("3.2.32").refused("binary-on-disk"));
-    // Also where nothing is to be upgraded: the next restart would start it.
+    // Also refused if nothing is to be upgraded, because the next restart would run that file.
     other("3.1.20").refused("binary-on-disk");
 }
 
-/// Found by the simulation: a host rebooted in the middle of a swap, the controller died, and the spec went back to the release
-/// that still runs.
+/// A host rebooted during a swap, the controller died, and the spec was reverted to the release that is still running.
 #[test]
 fn a_file_that_a_run_left_there_is_told_as_that() {
     let turned = healthy("3.1.20").to("3.2.32").binary_swapped("m1").to("3.1.20");
@@ -96,7 +95,7 @@ fn a_file_that_a_run_left_there_is_told_as_that() {
     assert_snapshot!(turned.refused("binary-on-disk"));
 }
 
-/// Old binaries are kept where new ones are staged: that one of them is in place does not say who put it there.
+/// Old binaries are kept where new ones are staged, so a match does not show who installed the file.
 #[test]
 fn an_old_binary_that_is_kept_and_in_place_is_told_as_that() {
     let back = healthy("3.2.32").to("3.2.32").facts("m1", |facts| {
@@ -135,7 +134,7 @@ fn v2_data_settles_as_well_where_no_raft_snapshot_was_taken_yet() {
     assert!(!told(Bytes::mebi(49)).contains("to settle"));
 }
 
-/// A few large keys are there long before the first raft snapshot.
+/// A few large keys can exist long before the first raft snapshot.
 #[test]
 fn what_the_v2_keys_take_counts_where_it_is_more() {
     let large = healthy("3.1.20").to("3.2.32").every_etcd(|etcd| {
@@ -150,7 +149,7 @@ fn a_hundred_and_twenty_megabytes_of_v2_data_settle_twice_what_the_spec_says() {
     assert_snapshot!(much.declared(|cluster| cluster.rollout.v2_settle = "3m".parse().unwrap()).planned());
 }
 
-/// What the first write clears, where there is one.
+/// Returns the hazard that the plan's first write clears, if it has one.
 fn writes_first(plan: &Plan) -> Option<String> {
     plan.steps().find_map(|step| match &step.action {
         Action::FirstWrite(write) => Some(write.hazard.clone()),
@@ -158,7 +157,7 @@ fn writes_first(plan: &Plan) -> Option<String> {
     })
 }
 
-/// 3.5.26 and later replay the whole log into a database that was never written, and take members for removed ones.
+/// 3.5.26 and later replay the whole WAL into a database that was never written, and then treat members as removed.
 #[test]
 fn a_database_that_was_never_written_is_written_before_3_5() {
     let with = |revision, snap: Option<u64>| {

@@ -1,11 +1,11 @@
-//! What may be declared over what is there, and the releases it takes.
+//! Which versions may be declared for a given cluster, and the releases that they need.
 
 use insta::assert_snapshot;
 
 use super::builders::*;
 use crate::spec::model::PreReleases;
 
-/// The rung that was begun is finished first.
+/// The rung that was already started is finished first.
 #[test]
 fn a_member_two_minors_behind() {
     let behind = healthy("3.1.20").to("3.2.32").by(&["3.1.20"]).runs("m3", "3.0.17");
@@ -58,9 +58,9 @@ fn a_pre_release_that_the_spec_allows() {
     let plan = allowed.plan().unwrap();
     assert_eq!(plan.rungs[0].to, crate::units::Minor::new(3, 8));
     assert!(plan.warnings.iter().any(|note| note.rule == "release-known"), "{:?}", plan.warnings);
-    // Of a minor without a release nothing else can be declared.
+    // A minor version that has only pre-releases accepts no other version.
     let release = healthy("3.7.1").to("3.8.0").refused("release-known");
-    assert!(release.contains("of 3.8 only pre-releases are known (3.8.0-alpha.0)"), "{release}");
+    assert!(release.contains("only pre-releases of 3.8 are known (3.8.0-alpha.0)"), "{release}");
 }
 
 #[test]
@@ -69,7 +69,7 @@ fn a_release_that_cannot_be_had() {
     assert_snapshot!(nowhere.refused("release-available"));
 }
 
-/// What is missing on the way is told where it is refused, and nowhere else.
+/// Each missing release is reported only in its own refusal.
 #[test]
 fn of_several_releases_that_cannot_be_had_each_is_told_of_once() {
     let mut nowhere = healthy("3.1.20").to("3.3.27").nowhere("");

@@ -18,7 +18,7 @@ use crate::spec::model::Process;
 use crate::units::MemberName;
 
 impl Site {
-    /// A member of the process runtime. Its data is in its own folder unless said otherwise.
+    /// Returns the site of a member of the process runtime. By default, its data is in its own directory.
     pub fn process(
         runtime: &Process,
         name: &MemberName,
@@ -93,7 +93,7 @@ impl MemberRuntime for ProcessMember<'_> {
     async fn start_joining(&self, more: &[String], watch: Duration) -> Result<StartOutcome, RuntimeError> {
         if let Some(word) = more.iter().find(|word| word.contains('\n')) {
             let value = word.chars().take(80).collect();
-            return Err(RuntimeError::Value { what: "argument", value, rule: "is of more than one line" });
+            return Err(RuntimeError::Value { what: "argument", value, rule: "contains a line break" });
         }
         let watched = hundredths(watch);
         let mut args = vec![self.dir, &watched, LAST_LINES, &self.site.data_dir, self.wal_dir()];

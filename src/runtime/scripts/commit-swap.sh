@@ -1,10 +1,12 @@
-# Puts in place what `prepare-swap` made ready: PATH OLD-PRINT NEW-PRINT OLD NEW. One rename, so PATH is always the old or the
-# new binary. Digests are computed again only where a fingerprint is not what it was: this runs while the member is down.
+# Installs the binary that `prepare-swap` staged. Arguments: PATH OLD-PRINT NEW-PRINT OLD NEW.
+#
+# A single rename ensures that PATH is always either the old or the new binary. This runs while the member is down, so a
+# digest is recomputed only if the file's fingerprint has changed.
 main() {
     path=$1 old_print=$2 new_print=$3 old=$4 new=$5
     fresh=${path%/*}/.${path##*/}.quorate-new
-    [ ! -d "$path" ] || refuse failed "$path is a folder"
-    [ -L "$path" ] || [ -e "$path" ] || refuse missing "$path is not there"
+    [ ! -d "$path" ] || refuse failed "$path is a directory"
+    [ -L "$path" ] || [ -e "$path" ] || refuse missing "$path does not exist"
     prints "$path" "$fresh"
     if [ "$first_print" != "$old_print" ]; then
         digest "$path"
@@ -16,11 +18,11 @@ main() {
         [ "$digest" = "$old" ] || refuse digest "$path has digest ${digest:-unreadable}"
     fi
     if [ "$second_print" != "$new_print" ]; then
-        [ -e "$fresh" ] || refuse not-prepared "$fresh is not there"
+        [ -e "$fresh" ] || refuse not-prepared "$fresh does not exist"
         digest "$fresh"
         [ "$digest" = "$new" ] || refuse digest "$fresh has digest ${digest:-unreadable}"
     fi
-    # The folder is not flushed: should the power go now, the old binary is back, and the next look sees it.
+    # The directory is not synced. After a power loss the old binary may be back, and the next observation detects that.
     said=$(mv -f -- "$fresh" "$path" 2>&1) || refuse_failed "renaming $fresh to $path" "$said"
     tell state swapped
     done_with ok

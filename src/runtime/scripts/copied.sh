@@ -1,5 +1,7 @@
-# How much there is by now of copies that are being made: SUFFIX FOLDER... A copy has `part` in its name until it is whole. Where
-# a disk is mounted at a folder, what is copied is `member` in it.
+# Reports the current size of copies in progress. Arguments: SUFFIX DIR...
+#
+# A copy has `part` in its name until it is complete. If DIR is a mount point, its `member` subdirectory is copied
+# instead.
 main() {
     suffix=$1
     shift
@@ -9,7 +11,7 @@ main() {
         for copy in "$real.part.quorate-$suffix" "$real.quorate-$suffix" \
             "$real/member.part.quorate-$suffix" "$real/member.quorate-$suffix"; do
             [ -d "$copy" ] || continue
-            # Files go and come while they are counted.
+            # Files may appear and disappear during the count.
             size=$(du -sk -- "$copy" 2>/dev/null)
             size=${size%%[!0-9]*}
             copied=$((copied + ${size:-0}))

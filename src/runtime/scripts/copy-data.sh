@@ -1,31 +1,34 @@
-# Copies the data of a stopped member beside it: DATA WAL SUFFIX NOTE. The copy gets its name only when it is whole. The note
-# is a small JSON text that goes beside the copy, never into it.
+# Copies a stopped member's data to a sibling directory. Arguments: DATA WAL SUFFIX MARKER.
+#
+# The copy gets its final name only when it is complete. MARKER is a short JSON text that is stored next to the copy,
+# never in it.
 main() {
     data=$1 wal=$2 suffix=$3 note=$4
-    real=$(cd -P -- "$data" 2>/dev/null && pwd) || refuse missing "$data is not there"
-    [ -d "$real/member" ] || refuse missing "$data has no folder named member: no etcd has run there"
+    real=$(cd -P -- "$data" 2>/dev/null && pwd) || refuse missing "$data does not exist"
+    [ -d "$real/member" ] || refuse missing "$data has no member subdirectory, so etcd has never run there"
     real_wal=
     if [ -n "$wal" ]; then
-        real_wal=$(cd -P -- "$wal" 2>/dev/null && pwd) || refuse missing "$wal is not there"
+        real_wal=$(cd -P -- "$wal" 2>/dev/null && pwd) || refuse missing "$wal does not exist"
         case $real_wal/ in
             "$real"/*) real_wal= ;;
         esac
     fi
     now
     began=$now
-    # cp keeps a link as a link: what it leads to would not be in the copy.
+    # cp preserves links, so their targets would be missing from the copy.
     links=$(find "$real" ${real_wal:+"$real_wal"} -type l 2>/dev/null)
     [ -z "$links" ] || refuse link-inside "$links"
     copied=no
     size=0
     copy "$real" "$suffix"
     [ -z "$real_wal" ] || copy "$real_wal" "$suffix"
-    # Looked at only now: a copy of data that somebody has open, or opened meanwhile, is a mix of two moments.
+    # Check after copying, to also catch a process that opened the data meanwhile. A copy of data in use is
+    # inconsistent.
     if is_busy "$real" "$real_wal"; then
         name_holder
         rm -rf -- "$real.quorate-$suffix" "$real.quorate-$suffix.json"
         [ -z "$real_wal" ] || rm -rf -- "$real_wal.quorate-$suffix"
-        refuse busy "$who has files below $real open"
+        refuse busy "$who has open files under $real"
     fi
     write_note
     now
@@ -37,13 +40,13 @@ main() {
     done_with ok
 }
 
-# Name, size and time of every file: says whether a copy is still what the original is. A busybox cp keeps whole seconds
-# only: there the two are never equal, and the copy is made again.
+# Lists the name, size and time of every file, to check whether a copy still matches the original. busybox cp preserves
+# only whole seconds, so there the listings never match and the data is copied again.
 listing() {
     (cd -- "$1" && find . -type f -exec stat -c '%n %s %y' -- {} + 2>/dev/null | sort)
 }
 
-copy() { # FOLDER SUFFIX
+copy() { # DIR SUFFIX
     target=$1.quorate-$2
     part=$1.part.quorate-$2
     [ ! -e "$part" ] || rm -rf -- "$part"
@@ -52,14 +55,14 @@ copy() { # FOLDER SUFFIX
     size=$((size + need))
     if [ -d "$target" ]; then
         [ "$(listing "$1")" != "$(listing "$target")" ] || return 0
-        # Made by this run at an earlier stop; the member has run since.
-        said=$({ mv -- "$target" "$part" && rm -rf -- "$part"; } 2>&1) || refuse_failed "removing the older $target" "$said"
+        # This run made the copy at an earlier stop, and the member has run since.
+        said=$({ mv -- "$target" "$part" && rm -rf -- "$part"; } 2>&1) || refuse_failed "removing the outdated $target" "$said"
     fi
     [ ! -e "$target" ] || refuse exists "$target"
     free_of "${1%/*}/"
     said=$(cp_here "$1" "$part" 2>&1) || {
         rm -rf -- "$part"
-        [ "$need" -lt "$free" ] || refuse no-space "$1 holds $need KB, and beside it there are $free KB free"
+        [ "$need" -lt "$free" ] || refuse no-space "a copy of $1 needs $need KB, but only $free KB are free next to it"
         refuse_failed "copying $1 to $part" "$said"
     }
     said=$(mv -- "$part" "$target" 2>&1) || {
@@ -69,8 +72,9 @@ copy() { # FOLDER SUFFIX
     copied=yes
 }
 
-# Shares blocks where the file system can. Else what etcd only reserved stays a hole: its log files are 64 MB each, mostly not
-# written yet. Where there is no room for a full copy, one that shares blocks may still do. Not every cp can all of this.
+# Copies with reflinks if the file system supports them. Otherwise the copy is sparse, because etcd's 64 MB WAL files
+# are mostly unwritten. A reflink copy may still fit when a full copy does not. Falls back for a cp that lacks these
+# options.
 cp_here() { # FROM TO
     [ "$need" -lt "$free" ] || {
         cp -a --reflink=always -- "$1" "$2"
@@ -84,9 +88,9 @@ cp_here() { # FROM TO
     }
 }
 
-# The same, but the newest log file is read past the page cache: to fill that with the zeros of what was only reserved would
-# take longer than everything else that is done while the member is down. Fails where blocks can be shared, and where
-# these tools cannot do it.
+# Makes a sparse copy, but reads the newest WAL file with direct I/O. Filling the page cache with preallocated zeros
+# would take longer than everything else that happens while the member is down. Fails on file systems that may support
+# reflinks, and if cp or dd lacks the options.
 cp_past_cache() { # FROM TO
     case $file_system in
         ext* | overlay*) ;;
@@ -99,7 +103,7 @@ cp_past_cache() { # FROM TO
     done
     set -f
     [ -n "$newest" ] || return 1
-    # First all names and attributes, then what is in the files.
+    # Copy the names and attributes first, then the contents.
     cp -a --attributes-only -- "$1" "$2" || return 1
     (cd -- "$1" && find . -type f ! -path "./$newest" -exec cp -a --sparse=always --parents -t "$2" -- {} +) || return 1
     dd if="$1/$newest" of="$2/$newest" iflag=direct conv=sparse bs=1M status=none && touch -r "$1/$newest" -- "$2/$newest"

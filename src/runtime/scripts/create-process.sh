@@ -1,36 +1,38 @@
-# Makes a member of the process runtime that was not there before: DIR DATA SOURCE ARGS ENV. ARGS and ENV are texts, one word a
-# line. What is there already is not touched, unless it is what an earlier try of the same creation left; with data it never is.
+# Creates a member of the process runtime. Arguments: DIR DATA SOURCE ARGS ENV, where ARGS and ENV have one word per
+# line.
+#
+# Existing files are never changed, unless an earlier attempt at the same creation left them and there is no data.
 main() {
     dir=$1 data=$2 source=$3 args=$4 env=$5
     digest "$source"
     wanted=$digest
-    [ -n "$wanted" ] || refuse missing "$source is not there"
+    [ -n "$wanted" ] || refuse missing "$source does not exist"
     refuse_what_is_there
     made=$({ mkdir -p -- "$dir" "${data%/*}/" && mkdir -p -- "$data" && chmod 0700 -- "$dir" "$data"; } 2>&1) ||
-        refuse_failed "making $dir and $data" "$made"
-    # The arguments first: they are what shows whose folder this is.
+        refuse_failed "creating $dir and $data" "$made"
+    # Write the arguments first, because they identify which member owns the directory.
     write env "$env"
     write args "$args"
     part=$dir/.etcd.quorate-part
     made=$({ cp -- "$source" "$part" && chmod 0755 -- "$part" && flush "$part" && mv -f -- "$part" "$dir/etcd"; } 2>&1) || {
         rm -f -- "$part"
-        refuse_failed "putting $source to $dir/etcd" "$made"
+        refuse_failed "copying $source to $dir/etcd" "$made"
     }
     done_with ok
 }
 
 refuse_what_is_there() {
     if [ -e "$data" ]; then
-        [ -d "$data" ] || refuse exists "$data is not a folder"
-        # Each new ext4 has lost+found: etcd does not mind it.
+        [ -d "$data" ] || refuse exists "$data is not a directory"
+        # Every new ext4 file system has lost+found, which etcd ignores.
         inside=$(find "$data/." ! -name . -prune ! -name lost+found 2>/dev/null | sed 's|.*/||' | head -n 3)
         [ -z "$inside" ] || refuse exists "$data is not empty: $inside"
     fi
     [ -e "$dir" ] || return 0
-    [ -d "$dir" ] || refuse exists "$dir is not a folder"
+    [ -d "$dir" ] || refuse exists "$dir is not a directory"
     real=$(cd -P -- "$dir" && pwd)
     if find_process "$real"; then
-        refuse exists "process $pid runs $dir/etcd"
+        refuse exists "process $pid is running $dir/etcd"
     fi
     ours=no
     [ ! -f "$dir/args" ] || ! same_creation "$(cat -- "$dir/args")" "$args" || ours=yes
@@ -45,11 +47,11 @@ refuse_what_is_there() {
             args | env)
                 text=$args
                 [ "$name" = args ] || text=$env
-                [ "$(cat -- "$dir/$name")" = "$text" ] || refuse exists "$dir/$name, for another member"
+                [ "$(cat -- "$dir/$name")" = "$text" ] || refuse exists "$dir/$name belongs to another member"
                 ;;
             etcd)
                 digest "$dir/etcd"
-                [ "$digest" = "$wanted" ] || refuse exists "$dir/etcd, another build than $source"
+                [ "$digest" = "$wanted" ] || refuse exists "$dir/etcd is a different build from $source"
                 ;;
             .etcd.quorate-part | args.part | env.part) ;;
             *)

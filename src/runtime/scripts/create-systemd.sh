@@ -1,14 +1,16 @@
-# Makes a member that was not there before: UNIT UNIT-FILE UNIT-TEXT USER DATA BIN-DIR (NAME SOURCE)... Nothing that is
-# there already is touched, unless it is exactly what would be written, or of the same creation: then an earlier try got that far.
+# Creates a systemd member. Arguments: UNIT UNIT-FILE UNIT-TEXT USER DATA BIN-DIR (NAME SOURCE)...
+#
+# An existing file is never changed, unless an earlier attempt left it: it matches what would be written, or has the
+# same cluster token.
 main() {
     unit=$1 file=$2 text=$3 user=$4 data=$5 bin=$6
     shift 6
-    command -v systemctl >/dev/null 2>&1 || refuse missing 'there is no systemctl'
+    command -v systemctl >/dev/null 2>&1 || refuse missing 'systemctl is not installed'
     refuse_what_is_there "$@"
     make_user
-    made=$(umask 022 && mkdir -p -- "${data%/*}/" "$bin" 2>&1) || refuse_failed "making ${data%/*} and $bin" "$made"
+    made=$(umask 022 && mkdir -p -- "${data%/*}/" "$bin" 2>&1) || refuse_failed "creating ${data%/*} and $bin" "$made"
     made=$({ mkdir -p -- "$data" && chown -- "$user:" "$data" && chmod 0700 -- "$data"; } 2>&1) ||
-        refuse_failed "making $data" "$made"
+        refuse_failed "creating $data" "$made"
     while [ $# -ge 2 ]; do
         install_program "$1" "$2"
         shift 2
@@ -27,7 +29,7 @@ main() {
     done_with ok
 }
 
-# Each new ext4 has lost+found: etcd does not mind it.
+# Every new ext4 file system has lost+found, which etcd ignores.
 inside_of_data() {
     find "$data/." ! -name . -prune ! -name lost+found 2>/dev/null | sed 's|.*/||' | head -n 3
 }
@@ -36,11 +38,11 @@ refuse_what_is_there() {
     ours=no
     if [ -f "$file" ] && same_creation "$(cat -- "$file" 2>/dev/null)" "$text" && [ -z "$(inside_of_data)" ]; then
         ours=yes
-        # One that ends at its start is tried again and again. One that runs is never stopped: it is refused below.
+        # Stop a unit that is in a restart loop. A running unit is never stopped, and is refused below.
         case $(systemctl show --no-pager -p ActiveState -- "$unit" 2>/dev/null) in
             ActiveState=activating*)
                 systemctl stop -- "$unit" >/dev/null 2>&1
-                # Else its next start would be taken for one more try.
+                # Otherwise its next start would count as another restart.
                 systemctl reset-failed -- "$unit" >/dev/null 2>&1
                 ;;
         esac
@@ -61,25 +63,25 @@ refuse_what_is_there() {
         esac
     fi
     if [ -e "$data" ]; then
-        [ -d "$data" ] || refuse exists "$data is not a folder"
+        [ -d "$data" ] || refuse exists "$data is not a directory"
         inside=$(inside_of_data)
         [ -z "$inside" ] || refuse exists "$data is not empty: $inside"
     fi
     while [ $# -ge 2 ]; do
         digest "$2"
         wanted=$digest
-        [ -n "$wanted" ] || refuse missing "$2 is not there"
+        [ -n "$wanted" ] || refuse missing "$2 does not exist"
         if [ "$ours" = no ] && { [ -e "$bin/$1" ] || [ -L "$bin/$1" ]; }; then
             digest "$bin/$1"
-            # Somebody's tool stays where it is.
-            [ "$digest" = "$wanted" ] || [ "$1" != etcd ] || refuse exists "$bin/$1, another build than $2"
+            # Leave an existing tool, such as etcdctl, in place.
+            [ "$digest" = "$wanted" ] || [ "$1" != etcd ] || refuse exists "$bin/$1 is a different build from $2"
         fi
         shift 2
     done
     set +f
     running=$(ls -l /proc/[0-9]*/exe 2>/dev/null | EXE="-> $bin/etcd" awk 'index($0, ENVIRON["EXE"]) { print; exit }')
     set -f
-    [ -z "$running" ] || refuse exists "a process runs $bin/etcd: $running"
+    [ -z "$running" ] || refuse exists "a process is running $bin/etcd: $running"
 }
 
 make_user() {
@@ -91,8 +93,8 @@ make_user() {
     elif command -v adduser >/dev/null 2>&1; then
         made=$(adduser -S -D -H -h "$data" -s "$shell" "$user" 2>&1)
     else
-        refuse missing "neither useradd nor adduser is there to make the user $user"
-    fi || refuse_failed "making the user $user" "$made"
+        refuse missing "cannot create the user $user: neither useradd nor adduser is installed"
+    fi || refuse_failed "creating the user $user" "$made"
     tell user made
 }
 
@@ -102,7 +104,7 @@ install_program() { # NAME SOURCE
     rm -f -- "$part"
     made=$({ cp -- "$2" "$part" && chmod 0755 -- "$part" && flush "$part" && mv -f -- "$part" "$bin/$1"; } 2>&1) || {
         rm -f -- "$part"
-        refuse_failed "putting $2 to $bin/$1" "$made"
+        refuse_failed "copying $2 to $bin/$1" "$made"
     }
 }
 main "$@" </dev/null

@@ -1,6 +1,6 @@
-# Takes away what `prepare-swap` made ready and nobody will put in place: PATH.
+# Removes a binary that `prepare-swap` staged but that will not be installed. Arguments: PATH.
 main() {
-    said=$(rm -f -- "${1%/*}/.${1##*/}.quorate-new" 2>&1) || refuse_failed "removing what was made ready beside $1" "$said"
+    said=$(rm -f -- "${1%/*}/.${1##*/}.quorate-new" 2>&1) || refuse_failed "removing the staged file next to $1" "$said"
     done_with ok
 }
 main "$@" </dev/null

@@ -1,5 +1,7 @@
-# What is in the place of a stopped member's data, and, where it is said, an empty place laid ready beside it for what is there:
-# DATA WAL ID look|lay. An empty one belongs to whom the data belongs to, so that the member can write in it.
+# Reports what a stopped member's data directory contains. In `lay` mode, also stages an empty replacement next to it.
+# Arguments: DATA WAL ID look|lay.
+#
+# The empty directory gets the owner of the data, so that the member can write to it.
 main() {
     data=$1 wal=$2 id=$3 what=$4
     data_dir "$data"
@@ -34,15 +36,15 @@ lay() {
     target=$unit.quorate-in-$id
     part=$unit.part.quorate-in-$id
     [ ! -d "$target" ] || return 0
-    [ -f "$note" ] || refuse not-prepared "the note $note is not there: nothing is set aside without it"
+    [ -f "$note" ] || refuse not-prepared "the marker file $note does not exist, and data is never moved aside without it"
     model=$unit
     [ -d "$model" ] || model=$unit.quorate-replaced-$id
     rm -rf -- "$part"
     said=$({ mkdir -- "$part" && chown --reference="$model" -- "$part" && chmod --reference="$model" -- "$part"; } 2>&1) || {
         rm -rf -- "$part"
-        refuse_failed "making $part" "$said"
+        refuse_failed "creating $part" "$said"
     }
-    # Where the host has labels, etcd may need the one that its data has; most hosts have none.
+    # With SELinux, etcd may need the label of its data. Most hosts have no labels.
     chcon --reference="$model" -- "$part" 2>/dev/null
     said=$(mv -- "$part" "$target" 2>&1) || refuse_failed "renaming $part" "$said"
     flush "${unit%/*}/"

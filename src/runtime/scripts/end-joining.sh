@@ -1,4 +1,5 @@
-# Takes away what said for one start that a unit joins a cluster that is there: UNIT. What runs goes on.
+# Removes the drop-in that made a unit join an existing cluster for one start. The member keeps running. Arguments:
+# UNIT.
 main() {
     drop_in=$(joining_drop_in "$1")
     if [ -e "$drop_in" ]; then

@@ -1,4 +1,4 @@
-# Where a kept binary is: DIGEST STORE VERSION.
+# Reports the path of a saved binary. Arguments: DIGEST STORE VERSION.
 main() {
     short=${1%"${1#????????}"}
     for file in "$2/$3/etcd" "$2/$3/etcd.$short"; do

@@ -1,8 +1,10 @@
-# Puts copies of this host on the disk, with the notes beside them: FOLDER... Called when the member is up again, so that no
-# client waits for it. Their files alone: a whole file system may hold much that others wrote, and etcd waits for all of it.
+# Syncs data copies and their marker files to disk. Arguments: DIR...
+#
+# Runs after the member is up again, so that no client waits for it. Syncs only these files, because syncing the whole
+# file system could make etcd wait for unrelated writes.
 main() {
     for folder in "$@"; do
-        [ -d "$folder" ] || refuse missing "$folder is not there"
+        [ -d "$folder" ] || refuse missing "$folder does not exist"
         find "$folder" -exec sync -- {} + 2>/dev/null || sync
         [ ! -f "$folder.json" ] || flush "$folder.json"
         flush "${folder%/*}/"

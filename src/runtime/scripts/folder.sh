@@ -1,12 +1,12 @@
-# Makes the folder of one release in the store, and says for each program whether it is there already: STORE VERSION
-# [NAME DIGEST]... Others may read it, nobody else may write there.
+# Creates the directory for one release in the store, and reports which programs it already has. Only the owner can
+# write to it. Arguments: STORE VERSION [NAME DIGEST]...
 main() {
     store=$1 version=$2
     shift 2
-    said=$(umask 022 && mkdir -p -- "$store/$version" 2>&1) || refuse_failed "making $store/$version" "$said"
+    said=$(umask 022 && mkdir -p -- "$store/$version" 2>&1) || refuse_failed "creating $store/$version" "$said"
     said=$(chmod 0755 -- "$store" "$store/$version" 2>&1) || refuse_failed "$store" "$said"
     for folder in "$store" "$store/$version"; do
-        [ -O "$folder" ] || refuse permission "$folder belongs to $(stat -c %U -- "$folder"), not to $(id -un)"
+        [ -O "$folder" ] || refuse permission "$folder is owned by $(stat -c %U -- "$folder"), not by $(id -un)"
     done
     while [ $# -ge 2 ]; do
         file=$store/$version/$1
@@ -19,7 +19,7 @@ main() {
             if [ "$digest" = "$2" ]; then
                 there=yes print=$fingerprint
             else
-                # Another one comes in its place: what is said of it goes first.
+                # The file is about to be replaced, so remove its digest file first.
                 rm -f -- "$file.sha256" 2>/dev/null
             fi
         fi

@@ -1,5 +1,6 @@
-# Says in the notes of rollback points that their history was given up: RUN POINT... They are of what came after the points that
-# are put back now; beside later ones they would bring back a mix of both.
+# Marks rollback points as abandoned in their marker files. Arguments: RUN POINT...
+#
+# These points are newer than the ones being restored. Using them together with later points would mix two histories.
 main() {
     run=$1
     shift
@@ -15,7 +16,7 @@ main() {
                     refuse_failed "writing $note" "$said"
                 }
                 ;;
-            # Without a note it is no point.
+            # A copy without a marker file is not a rollback point.
             *) ;;
         esac
     done

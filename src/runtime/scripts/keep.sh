@@ -1,6 +1,6 @@
-# Keeps a binary for the way back: SOURCE WANTED-DIGEST STORE VERSION.
+# Saves a binary for rollback. Arguments: SOURCE EXPECTED-DIGEST STORE VERSION.
 main() {
-    [ -f "$1" ] || refuse missing "$1 is not there"
+    [ -f "$1" ] || refuse missing "$1 does not exist"
     known=
     keep "$@"
     tell path "$kept"

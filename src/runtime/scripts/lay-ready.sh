@@ -1,9 +1,10 @@
-# Lays a copy of a rollback point beside the data, as what will take its place: DATA WAL ID POINT POINT-WAL. Nothing that
-# runs is touched, and the point stays as it is. The copy gets its name when it is whole and on the disk.
+# Stages a copy of a rollback point next to the data that it will replace. Arguments: DATA WAL ID POINT POINT-WAL.
+#
+# Neither the running member nor the point is changed. The copy gets its final name once it is complete and synced.
 main() {
     data=$1 wal=$2 id=$3 point=$4 point_wal=$5
     data_dir "$data"
-    [ -d "$point/member" ] || refuse missing "the rollback point $point is not there, or holds no folder named member"
+    [ -d "$point/member" ] || refuse missing "the rollback point $point does not exist or has no member subdirectory"
     refuse_if_changed
     cp=
     if cp --help 2>&1 | grep -q -e --reflink; then
@@ -22,30 +23,30 @@ main() {
     fi
     if is_busy "$point" "$point_wal"; then
         name_holder
-        refuse busy "$who has files of the rollback point $point open"
+        refuse busy "$who has open files in the rollback point $point"
     fi
     tell copied "$copied"
     tell size "$size"
     done_with ok
 }
 
-# A member that ran on the point itself left it other than it was.
+# Refuses a point that has changed, for example because a member ran on it.
 refuse_if_changed() {
     newer=$(find "$point" ${point_wal:+"$point_wal"} -type f -newer "$point.json" 2>/dev/null | head -n 1)
-    [ -z "$newer" ] || refuse changed "$newer was written to after the rollback point was taken"
-    [ -f "$point.json" ] || refuse missing "$point.json, which says what the rollback point is of, is not there"
-    # What was taken out of it leaves no newer file. Without its log a member would begin a new cluster.
+    [ -z "$newer" ] || refuse changed "$newer was modified after the rollback point was taken"
+    [ -f "$point.json" ] || refuse missing "$point.json, the marker file of the rollback point, does not exist"
+    # A deletion leaves no newer file, so count the files too. Without its WAL, a member would start a new cluster.
     had=$(sed -n 's/.*"files":\([0-9][0-9]*\).*/\1/p' "$point.json" | head -n 1)
     count_files "$point" ${point_wal:+"$point_wal"}
-    [ -z "$had" ] || [ "$had" = "$files" ] || refuse changed "$point has $files files of log and snapshots; it had $had when it was taken"
-    # A disk may have forgotten what it was told: a member would find that out when all are stopped.
+    [ -z "$had" ] || [ "$had" = "$files" ] || refuse changed "$point has $files WAL and snapshot files, but had $had when it was taken"
+    # Detect disk corruption now. Otherwise a member would discover it when all members are stopped.
     was=$(sed -n 's/.*"sha256":"\([0-9a-f]*\)".*/\1/p' "$point.json" | head -n 1)
     [ -n "$was" ] || return 0
     digest_of_copy "$point" ${point_wal:+"$point_wal"}
-    [ "$was" = "$digest" ] || refuse changed "the files of $point do not hold what they held when it was taken: their disk, or somebody, has changed them"
+    [ "$was" = "$digest" ] || refuse changed "the files in $point have been modified or corrupted since it was taken"
 }
 
-# Copies of runs that ended before they began: nobody will ever use them, and they take room.
+# Removes copies that were staged by runs that ended before using them. They only take up disk space.
 forget_others() {
     [ ! -e "$note" ] || return 0
     set +f
@@ -65,7 +66,7 @@ lay() { # FROM
     need=$(du -sk -- "$1" | awk '{ print $1 + 0; exit }')
     size=$((size + need))
     [ ! -d "$target" ] || return 0
-    # In place already, and not run since: then it is what the point is, file by file.
+    # Nothing to do if the copy is already in place and no member has run on it, so it still matches the point.
     if [ -d "$unit.quorate-replaced-$id" ] && [ -d "$unit" ] && [ "$(listing "$1")" = "$(listing "$unit")" ]; then
         return 0
     fi
@@ -73,12 +74,12 @@ lay() { # FROM
     free=$(df -Pk -- "${unit%/*}/" | awk 'NR == 2 { print $4 + 0 }')
     how=auto
     if [ "$need" -ge "${free:-0}" ]; then
-        [ -n "$cp" ] || refuse no-space "$1 holds $need KB, and beside $unit there are $free KB free"
+        [ -n "$cp" ] || refuse no-space "a copy of $1 needs $need KB, but only $free KB are free next to $unit"
         how=always
     fi
     said=$(cp -a ${cp:+"--reflink=$how"} -- "$1" "$part" 2>&1) || {
         rm -rf -- "$part"
-        [ "$how" = auto ] || refuse no-space "$1 holds $need KB, and beside $unit there are $free KB free"
+        [ "$how" = auto ] || refuse no-space "a copy of $1 needs $need KB, but only $free KB are free next to $unit"
         refuse_failed "copying $1 to $part" "$said"
     }
     sync -f -- "$part" 2>/dev/null || sync

@@ -1,9 +1,13 @@
-# A file that sets a member's options becomes another: PATH BEFORE AFTER RELOAD MODE KEPT NOTE RESERVE HUNK... BEFORE and AFTER
-# are digests: a file that is neither is somebody's, and stays. MODE `ready`: the new one is laid beside it, and the old one
-# kept as KEPT, with NOTE as KEPT.json, where that is given; `place`: it is put in place by one rename. A HUNK is a line number,
-# how many lines go there, how many come, and these. RESERVE, where given, is a copy of what AFTER is, for a disk that is full.
-# RELOAD: whether systemd has to be told; `ours`: it is a drop-in that quorate makes. Where there is none, it is as good as empty;
-# and one that would be empty is removed.
+# Rewrites a file that sets a member's options. Arguments:
+#
+#   PATH           the file
+#   BEFORE AFTER   its digests before and after. A file that matches neither was changed externally and is left alone
+#   RELOAD         whether to reload systemd. `ours` marks a drop-in that quorate creates: it counts as empty if it
+#                  is missing, and is removed if it would be empty
+#   MODE           `ready` stages the new file next to the old one; `place` installs it with a single rename
+#   SAVED MARKER   if given, the old file is saved as SAVED, and MARKER is written to SAVED.json
+#   RESERVE        if given, a copy of the new content, for use when the disk is full
+#   HUNK...        a line number, the number of lines to remove, the number to insert, and the inserted lines
 main() {
     asked=$1 before=$2 after=$3 reload=$4 mode=$5 kept=$6 note=$7 reserve=$8
     shift 8
@@ -13,13 +17,13 @@ main() {
         nothing=$digest
         [ -e "$asked" ] || {
             was=/dev/null
-            said=$(umask 022 && mkdir -p -- "${asked%/*}" 2>&1) || refuse_failed "making ${asked%/*}" "$said"
+            said=$(umask 022 && mkdir -p -- "${asked%/*}" 2>&1) || refuse_failed "creating ${asked%/*}" "$said"
         }
     fi
-    # What a link leads to is what is read.
+    # Edit the target of a link, not the link.
     path=$(readlink -f -- "$asked" 2>/dev/null) || path=
     [ -n "$was" ] || {
-        [ -f "$path" ] || refuse missing "$asked is not there, or is not a file"
+        [ -f "$path" ] || refuse missing "$asked does not exist or is not a file"
         was=$path
     }
     fresh=${path%/*}/.${path##*/}.quorate-new
@@ -27,7 +31,7 @@ main() {
     if [ "$digest" = "$after" ]; then
         rm -f -- "$fresh" 2>/dev/null
         forget_folder
-        # Where an earlier try was cut off between the rename and this.
+        # An earlier attempt may have been interrupted between the rename and the reload.
         [ "$mode" = ready ] || tell_systemd
         tell state already
         done_with ok
@@ -54,7 +58,7 @@ main() {
     done_with ok
 }
 
-# Of drop-ins, where ours was the only one.
+# Removes the drop-in directory if quorate's drop-in was its only file.
 forget_folder() {
     [ "$reload" != ours ] || rmdir -- "${path%/*}" 2>/dev/null || return 0
 }
@@ -64,11 +68,11 @@ tell_systemd() {
     said=$(bounded 30 systemctl daemon-reload 2>&1) || refuse failed "systemctl daemon-reload: $said"
 }
 
-# The old file, with owner and mode, and then the note that says what it is.
+# Saves the old file with its owner and mode, then writes its marker file.
 keep_settings() {
     folder=${kept%/*}
     [ -d "$folder" ] || {
-        said=$(umask 022 && mkdir -p -- "$folder" 2>&1) || refuse_failed "making $folder" "$said"
+        said=$(umask 022 && mkdir -p -- "$folder" 2>&1) || refuse_failed "creating $folder" "$said"
     }
     digest=
     [ ! -f "$kept" ] || digest "$kept"
@@ -76,7 +80,7 @@ keep_settings() {
         part=$kept.part-$$
         said=$({ copy_of_old && flush "$part" && mv -f -- "$part" "$kept"; } 2>&1) || {
             rm -f -- "$part"
-            refuse_failed "keeping $path as $kept" "$said"
+            refuse_failed "saving $path as $kept" "$said"
         }
     fi
     part=$kept.json.part-$$
@@ -90,7 +94,7 @@ copy_of_old() {
     if [ "$was" = "$path" ]; then cp -p -- "$path" "$part"; else : >"$part"; fi
 }
 
-# First all that belongs to the old file (owner, mode, ACL, SELinux label), then the new lines.
+# Writes the new file. Copies the old file's owner, mode, ACL and SELinux label first, then writes the content.
 make_fresh() {
     rm -f -- "$fresh" 2>/dev/null
     said=$({
@@ -98,7 +102,7 @@ make_fresh() {
             edit "$@" <"$was" >"$fresh"
     } 2>&1) && {
         digest "$fresh"
-        said="$fresh came out with digest ${digest:-unreadable}"
+        said="$fresh has the unexpected digest ${digest:-unreadable}"
         [ "$digest" = "$after" ]
     } && {
         flush "$fresh"
@@ -112,8 +116,8 @@ make_fresh() {
     refuse_failed "writing $fresh" "$said"
 }
 
-# Standard input with other lines in the place of some. What comes after the last line break counts as a line, so that a file
-# that does not end with one comes out without one.
+# Applies the hunks to standard input. The text after the last line break counts as a line, so a file without a final
+# line break stays that way.
 edit() { # HUNK...
     at=0 skip=0 sep='' last=no
     while [ "$last" = no ]; do
@@ -135,7 +139,7 @@ edit() { # HUNK...
             put "$line" || return 1
         fi
     done
-    # What comes after the last line of all.
+    # Append a hunk that comes after the last line.
     if [ $# -gt 3 ]; then
         shift 3
         for line in "$@"; do put "$line" || return 1; done

@@ -1,4 +1,5 @@
-# Lists what quorate left on a host for one member: STORE BINARY DATA WAL. Each with its kind and its size in KB.
+# Lists the files that quorate left on a host for one member, with their kind and size in KB. Arguments: STORE BINARY
+# DATA WAL.
 main() {
     resolve "$@"
     set +f
@@ -31,11 +32,11 @@ main() {
 list() {
     [ -e "$1" ] || return 0
     is_ours "$1" || return 0
-    # The note goes with what it is of.
+    # A marker file is listed as part of its copy.
     case $kind:$1 in
         beside:*.json) [ ! -d "${1%.json}" ] || return 0 ;;
     esac
-    # A backup that is being taken right now.
+    # Skip a backup that may be in progress.
     case $1 in
         /var/tmp/*) [ -n "$(find "$1" -prune -mmin +60 2>/dev/null)" ] || return 0 ;;
     esac

@@ -1,9 +1,9 @@
 # shellcheck shell=sh
-# No script uses all of what is here, and a function answers in a variable (SC2317, SC2034). The links of /proc are read with
-# ls: one process for all of them, and what is looked for is compared as a whole (SC2012).
+# No script uses everything here, and functions return results in variables (SC2317, SC2034). The links in /proc are
+# read with one ls, and compared as whole strings (SC2012).
 # shellcheck disable=SC2317,SC2034,SC2012
-# What every script of this folder starts with. The first argument is a nonce: each line of the answer starts with it,
-# so that what a login shell prints of its own is never taken for an answer. Nothing here reads standard input.
+# The prelude of every runtime script. The first argument is a nonce that prefixes each response line, so that output
+# from a login shell is never mistaken for a response. Nothing here reads standard input.
 set -uf
 LC_ALL=C
 export LC_ALL
@@ -16,12 +16,12 @@ shift
 nl='
 '
 
-# One line of the answer: a key and a value. It starts on a line of its own whatever was printed before.
+# Prints one response line, a key and a value. It starts on a new line whatever was printed before.
 tell() {
     printf '\n%s %s %s\n' "$nonce" "$1" "$2"
 }
 
-# Each line of standard input as a line of the answer, cut to a bearable length.
+# Prints each line of standard input as a response line, truncated to 500 bytes.
 tell_lines() {
     cut -b 1-500 | sed "s/^/$nonce $1 /"
 }
@@ -31,8 +31,8 @@ done_with() {
     exit 0
 }
 
-# The newest lines; and before them the one that a stack belongs to, where that is further up.
-newest_lines() { # MOST
+# Prints the last lines of a log. If a panic message is further up, prints it before its stack trace.
+newest_lines() { # MAX-LINES
     awk -v most="$1" '
         { line[NR % most] = $0 }
         /^panic: |^fatal error: / { why = $0; at = NR }
@@ -43,8 +43,8 @@ newest_lines() { # MOST
         }'
 }
 
-# For awk, with `most`: add() takes a line of a log, show() tells the newest, and before them those of the older ones that are warnings
-# or worse: of one kind, whatever its numbers are, so many as it takes to count it.
+# awk functions that need the variable `max`. add() takes a log line. show() prints the older warnings and errors, then
+# the newest lines. Older lines that differ only in their numbers are capped at 20, which is enough to count them.
 # shellcheck disable=SC2034 # used by the scripts that are put behind this
 log_lines='
     function add(text, old, kind) {
@@ -65,22 +65,23 @@ log_lines='
         for (i = n > most ? n - most + 1 : 1; i <= n; i++) print before line[i]
     }'
 
-# Whether two texts have one token of a new cluster: then a creation that was cut off goes on, though its spec has changed.
+# Succeeds if both texts have the same initial cluster token. An interrupted creation can then resume, even if its spec
+# has changed.
 same_creation() { # TEXT TEXT
     one=$(printf '%s\n' "$1" | sed -n 's/.*--initial-cluster-token=\([A-Za-z0-9._-]*\).*/\1/p' | head -n 1)
     other=$(printf '%s\n' "$2" | sed -n 's/.*--initial-cluster-token=\([A-Za-z0-9._-]*\).*/\1/p' | head -n 1)
     [ -n "$one" ] && [ "$one" = "$other" ]
 }
 
-# Ends the script with a refusal: a word for the program, a text for people.
+# Exits with a refusal. Takes a code word for quorate and a message for the user.
 refuse() {
     tell refused "$1"
     printf '%s\n' "$2" | tail -n 8 | tell_lines seen
     done_with refused
 }
 
-# Why a command failed on a file: the word for what the system said.
-refuse_failed() { # DOING WHAT-IT-SAID
+# Refuses after a failed file operation, and picks the code word from the system's error message.
+refuse_failed() { # ACTION ERROR-MESSAGE
     case $2 in
         *'No space left'* | *'quota exceeded'*) refuse no-space "$1: $2" ;;
         *'Read-only file system'*) refuse read-only "$1: $2" ;;
@@ -89,16 +90,16 @@ refuse_failed() { # DOING WHAT-IT-SAID
     esac
 }
 
-# Hundredths of a second since boot; costs no process.
+# Sets $now to hundredths of a second since boot, without starting a process.
 now() {
     read -r up _ </proc/uptime
     now=${up%.*}${up#*.}
-    # "0.05" gives "005", which is octal to the shell.
+    # "0.05" becomes "005", which the shell would read as octal.
     now=${now#"${now%%[!0]*}"}
     now=${now:-0}
 }
 
-# A short rest. Not every sleep knows fractions.
+# Sleeps for a fraction of a second, or for a whole second if sleep does not support fractions.
 rest() {
     sleep "0.$1" 2>/dev/null || sleep 1
 }
@@ -112,19 +113,20 @@ bounded() { # SECONDS COMMAND...
     fi
 }
 
-# Where openssl is there, it takes a third of the time.
+# Sets $digest to a file's SHA-256. Prefers openssl, which is three times faster than sha256sum.
 digest() {
     digest=$(openssl dgst -sha256 -r 2>/dev/null <"$1") || digest=$(sha256sum 2>/dev/null <"$1") || digest=
     digest=${digest%% *}
 }
 
-# Tells one content of a file from another without reading it.
+# A fingerprint detects a change to a file without reading it.
 print_form='%d:%i:%s:%y:%z'
 fingerprint() {
     fingerprint=$(stat -c "$print_form" -- "$1" 2>/dev/null) || fingerprint=
 }
 
-# Sets `first_print` and `second_print`, of what links lead to. In one process where there is no link.
+# Sets $first_print and $second_print to the fingerprints of two files, following links. Uses one process if there are
+# no links.
 prints() {
     if [ -L "$1" ] || [ -L "$2" ]; then
         fingerprint "$(readlink -f -- "$1")"
@@ -138,12 +140,12 @@ prints() {
     first_print=${first_print%%"$nl"*}
 }
 
-# Puts what was written on the disk: one file where sync can, else everything.
+# Syncs one file to disk, or everything if sync takes no file argument.
 flush() {
     sync -- "$1" 2>/dev/null || sync
 }
 
-# Sets `state` and `started` (clock ticks since boot) of a process; fails when it is gone. A zombie is gone.
+# Sets $state and $started (clock ticks since boot) for a process. Fails if it is gone or a zombie.
 look_at() {
     started=
     state=
@@ -158,13 +160,13 @@ look_at() {
     esac
 }
 
-# One that was asked to stop and runs on, with whether it can hear anything at all.
+# Reports a process that did not stop on request, and whether it is suspended and so cannot handle signals.
 tell_alive() { # PID
     tell alive "$1"
     if look_at "$1" && [ "$state" = T ]; then tell suspended yes; fi
 }
 
-# Sets `exe` to what a process runs, without the mark of a file that was replaced, and `replaced`.
+# Sets $exe to a process's executable without the " (deleted)" suffix, and $replaced to whether it had that suffix.
 look_at_exe() {
     exe=$(readlink "/proc/$1/exe" 2>/dev/null) || exe=
     replaced=no
@@ -176,7 +178,7 @@ look_at_exe() {
     esac
 }
 
-# Sets `holder` to a process that has files below one of the folders open, by the links of /proc.
+# Sets $holder to a process that has open files under one of the directories, according to /proc.
 find_holder() {
     holder=
     for folder in "$@"; do
@@ -191,16 +193,16 @@ find_holder() {
     return 1
 }
 
-# Who that is, for a person, as `who`: with the unit that started it, where systemd did.
+# Sets $who to a description of $holder for the user, including its systemd unit if it has one.
 name_holder() {
     look_at_exe "$holder"
     who="process $holder ($exe)"
     of=$(sed -n 's|^.*/\([^/]*\.service\).*$|\1|p' "/proc/$holder/cgroup" 2>/dev/null | tail -n 1)
-    [ -z "$of" ] || who="$who of $of"
+    [ -z "$of" ] || who="$who in $of"
 }
 
-# Sets `holder` when a process uses a data directory. etcd locks member/snap/db and its WAL files; the kernel's list of
-# locks is read first because it is cheap: only where it has one of these files are all open files looked at.
+# Succeeds and sets $holder if a process is using a data directory. etcd locks member/snap/db and its WAL files.
+# /proc/locks is cheap to read, so all open files are scanned only if it lists one of them.
 is_busy() { # DATA [WAL]
     holder=
     set +f
@@ -212,7 +214,7 @@ is_busy() { # DATA [WAL]
     find_holder "$@"
 }
 
-# Sets `free`, in KB, and `file_system`, of what a path lies on.
+# Sets $free (in KB) and $file_system for the file system that contains a path.
 free_of() {
     free=$(stat -f -c '%a %S %T' -- "$1" 2>/dev/null) || free='0 0 unknown'
     file_system=${free##* }
@@ -220,8 +222,8 @@ free_of() {
     free=$((${free% *} * ${free#* } / 1024))
 }
 
-# $files: of log and snapshots in a copy of a data directory, and in that of a WAL directory outside it.
-count_files() { # FOLDER...
+# Sets $files to the number of WAL and snapshot files in copies of a data directory and of an external WAL directory.
+count_files() { # DIR...
     files=0
     set +f
     for folder in "$@"; do
@@ -232,39 +234,40 @@ count_files() { # FOLDER...
     set -f
 }
 
-# Looked at right before a stop: whether the disk has room for what comes after it. A member that is stopped on a full disk
-# does not come up again. WANTED is empty (not looked at), `start`, or `copy`: DATA WAL WANTED.
+# Checks just before a stop that there is enough disk space, because a member cannot restart on a full disk. Arguments:
+# DATA WAL PURPOSE, where PURPOSE is `start`, `copy`, or empty to skip the check.
 check_room() {
     [ -n "$3" ] || return 0
-    # A disk was mounted over it, or it was moved away under a member that runs on: the next start would not find it.
-    [ -d "$1/member" ] || refuse missing "there is no member data in $1 any more, though its member runs; it was not stopped"
+    # The directory was moved or mounted over while the member kept running, so the next start would not find it.
+    [ -d "$1/member" ] || refuse missing "the member is running, but $1 no longer contains its data; the member was not stopped"
     for folder in "$1" ${2:+"$2"}; do
         real=$(cd -P -- "$folder" 2>/dev/null && pwd) || continue
-        # etcd writes its log in files of 64 MB, and begins one when it needs it.
+        # etcd allocates its WAL in 64 MB files, and may need a new one.
         need=65536
         free_of "$real/"
-        [ "$free" -ge "$need" ] || refuse no-space "$free KB free in $real, and $need KB are needed; it was not stopped"
+        [ "$free" -ge "$need" ] || refuse no-space "$need KB are needed in $real, but only $free KB are free; the member was not stopped"
         [ "$3" = copy ] || continue
         size=$(du -sk -- "$real" 2>/dev/null)
         size=${size%%[!0-9]*}
-        # Where it is a file system of its own, the copy goes to another one.
+        # If the directory is its own file system, the copy goes to a different one.
         [ "$(stat -L -c %d -- "$real" "$real/.." 2>/dev/null | sort -u | wc -l)" -eq 1 ] || need=0
         need=$((need + ${size:-0}))
         free_of "$real/../"
-        [ "$free" -ge "$need" ] || refuse no-space "$free KB free beside $real, and $need KB are needed; it was not stopped"
-        # Each file takes an inode; etcd makes some as well. Some file systems count none: they say 0 of 0.
+        [ "$free" -ge "$need" ] || refuse no-space "$need KB are needed next to $real, but only $free KB are free; the member was not stopped"
+        # Each copied file needs an inode, and etcd needs a few more. Some file systems have no inode limit and report 0
+        # of 0.
         files=$(find "$real" 2>/dev/null | wc -l)
         nodes=$(stat -f -c '%d %c' -- "$real/../" 2>/dev/null)
         [ "${nodes##* }" = 0 ] || [ "${nodes%% *}" -ge "$((files + 16))" ] ||
-            refuse no-space "${nodes%% *} inodes free beside $real, and $((files + 16)) are needed; it was not stopped"
+            refuse no-space "$((files + 16)) inodes are needed next to $real, but only ${nodes%% *} are free; the member was not stopped"
     done
 }
 
-# Sets `digest` to one over the names and contents of all files in copies: FOLDER... openssl is five times as fast, and says the
-# same in other columns.
+# Sets $digest to a digest of the names and contents of all files in the given directories. openssl is five times faster
+# than sha256sum, and its output differs only in layout.
 digest_of_copy() {
     digest=$(for folder in "$@"; do
-        # A folder that cannot be read is no empty one.
+        # An unreadable directory must not hash like an empty one.
         (cd -- "$folder" && {
             find . -type f -exec openssl dgst -sha256 -r -- {} + || find . -type f -exec sha256sum -- {} +
         }) 2>/dev/null | sed 's/^\([0-9a-f]*\) [ *]/\1 /' | sort -k 2
@@ -273,19 +276,20 @@ digest_of_copy() {
     digest=${digest%% *}
 }
 
-# What a process is, for the program: PID WANT-DIGEST.
+# Reports a process. Arguments: PID WANT-DIGEST.
 tell_process() {
     tell pid "$1"
     tell started "$started"
     look_at_exe "$1"
     tell exe "$exe"
     tell replaced "$replaced"
-    # /proc/PID/exe reads what really runs, also after the file was replaced.
+    # /proc/PID/exe reads the running binary, even after the file was replaced.
     if [ "$2" = yes ]; then
         digest "/proc/$1/exe"
         tell digest "$digest"
     fi
     now
-    # started counts hundredths of a second since boot: USER_HZ is 100 on every platform that etcd is released for.
+    # $started is in hundredths of a second since boot, because USER_HZ is 100 on every platform that etcd is released
+    # for.
     tell uptime "$((now - started))"
 }

@@ -1,15 +1,16 @@
 # shellcheck shell=sh
-# Keeping a binary for the way back.
+# Saves a binary for rollback.
 
-# Sets `kept` to where a binary is kept, and `copied` when it was not there: SOURCE WANTED-DIGEST STORE VERSION. It goes to
-# STORE/VERSION/etcd; where another build of that version is already there, beside it under its own digest. `known` is the
-# digest that SOURCE was just seen to have, or empty.
+# Saves SOURCE as STORE/VERSION/etcd. Arguments: SOURCE EXPECTED-DIGEST STORE VERSION.
+#
+# If another build of that version is already there, the name gets a digest suffix. Sets $kept to the path, and $copied
+# to whether a copy was needed. The caller sets $known to the digest of SOURCE if it has just computed it, or to empty.
 keep() {
     keep_file "$@"
     note_digest "$2"
 }
 
-# For whoever goes back without the state that knows what was kept.
+# Records the digest next to the binary, for a rollback that does not have the state directory.
 note_digest() { # DIGEST
     noted=
     { read -r noted _ <"$kept.sha256"; } 2>/dev/null
@@ -18,7 +19,7 @@ note_digest() { # DIGEST
 
 keep_file() {
     [ -d "$3/$4" ] || {
-        said=$(umask 022 && mkdir -p -- "$3/$4" 2>&1) || refuse_failed "making $3/$4" "$said"
+        said=$(umask 022 && mkdir -p -- "$3/$4" 2>&1) || refuse_failed "creating $3/$4" "$said"
         chmod 0755 -- "$3" "$3/$4" 2>/dev/null
     }
     kept=$3/$4/etcd
@@ -28,13 +29,13 @@ keep_file() {
         kept=$kept.${2%"${2#????????}"}
         is_kept "$2" && return 0
     fi
-    # A second name for the same file costs nothing, and the swap, a rename, leaves it alone. Should somebody write to the
-    # file itself, its digest tells: whoever uses a kept binary looks at it first.
+    # A hard link is free, and the swap is a rename that does not affect it. A write to the file itself would be
+    # detected, because the digest of a saved binary is checked before use.
     if [ "$known" = "$2" ] && [ ! -L "$1" ] && [ ! -e "$kept" ] && ln -- "$1" "$kept" 2>/dev/null; then
         copied=yes
         return 0
     fi
-    # Of this process alone: members that share a host are made ready at the same time.
+    # The name includes the pid, because members that share a host are prepared concurrently.
     part=$kept.part-$$
     [ ! -e "$part" ] || rm -f -- "$part"
     { [ ! -L "$1" ] && ln -- "$1" "$part" 2>/dev/null; } || {
@@ -45,11 +46,12 @@ keep_file() {
         digest "$part"
         [ "$digest" = "$2" ] || { rm -f -- "$part"; refuse digest "$1 has digest ${digest:-unreadable}"; }
     fi
-    # Members whose binaries are names of one file are made ready at the same time: then it is in place already, and mv
-    # fails, or does nothing. By the time that is looked at, a third one may have put another file with that content there.
+    # Members whose binaries are hard links to one file are prepared concurrently. The file may then be in place
+    # already, and mv fails or does nothing. By the time of the check, a third member may have installed another file
+    # with the same content.
     said=$(mv -f -- "$part" "$kept" 2>&1) || is_one_file "$part" "$kept" || is_kept "$2" || {
         rm -f -- "$part"
-        refuse_failed "putting $kept in place" "$said"
+        refuse_failed "installing $kept" "$said"
     }
     [ ! -e "$part" ] || rm -f -- "$part"
     copied=yes
@@ -59,13 +61,13 @@ is_one_file() {
     inode=$(stat -c %d:%i -- "$1" 2>/dev/null) && [ "$inode" = "$(stat -c %d:%i -- "$2" 2>/dev/null)" ]
 }
 
-is_kept() { # WANTED-DIGEST
+is_kept() { # EXPECTED-DIGEST
     [ -f "$kept" ] || return 1
     digest "$kept"
     [ "$digest" = "$1" ]
 }
 
-# On another file system: the store is not written in one go with the swap, so the copy is on the disk first.
+# Copies from another file system. The store and the swap are then not committed together, so sync the copy first.
 copy_to_part() { # SOURCE
     said=$({ cp -- "$1" "$part" && chmod 0755 -- "$part" && flush "$part"; } 2>&1) || {
         rm -f -- "$part"

@@ -1,7 +1,8 @@
 # shellcheck shell=sh disable=SC2317,SC2034
-# What two scripts share: which names are quorate's own, and what is in use.
+# Identifies quorate's own files and checks whether they are in use. Shared by the scripts that list and remove
+# leftovers.
 
-# Sets `store`, `binary`, `data` and `wal`, without links in them. A store that is not there becomes what no path begins with.
+# Sets $store, $binary, $data and $wal, with links resolved. A missing store becomes -, which matches no path.
 resolve() {
     store=$(cd -P -- "$1" 2>/dev/null && pwd) || store=-
     binary=$2
@@ -17,7 +18,7 @@ is_plain() {
     esac
 }
 
-# Some process runs a program of this folder, or the member's binary leads into it.
+# Succeeds if a process is running a program from this directory, or if the member's binary links into it.
 is_run_from() {
     case $binary_real in "$1"/*) return 0 ;; esac
     set +f
@@ -26,7 +27,7 @@ is_run_from() {
     [ -n "$runs" ]
 }
 
-# Whether a path is one that quorate made for itself: sets `kind`.
+# Succeeds and sets $kind if quorate created this path.
 is_ours() {
     kind=
     [ ! -L "$1" ] || return 1
@@ -58,7 +59,7 @@ is_ours() {
     esac
 }
 
-# What was added to a name has only plain characters in it, and leads nowhere else.
+# Succeeds if the suffix of the name has only plain characters and cannot escape the directory.
 is_plain_end() {
     case $1 in */../* | */./* | *//*) return 1 ;; esac
     case $1 in

@@ -1,13 +1,13 @@
-# Which dpkg or rpm package installs a file.
+# Finds the dpkg or rpm package that owns a file.
 
-# Sets `package` (empty if there is none), `package_path` (the file as the package lists it), `manager`, and `protected`: yes if
-# the package manager was told to leave the file alone. A symbolic link is looked up as itself, because a swap replaces the link
-# and not its target.
+# Sets $package (empty if there is none), $package_path (the file as the package lists it), $manager, and $protected
+# (yes if the package manager is configured to leave the file alone). A symbolic link is not followed, because a swap
+# replaces the link and not its target.
 find_package() { # PATH
     package='' package_path=$1 manager='' protected=no
     real=$(cd -P -- "${1%/*}/" 2>/dev/null && pwd) || return 0
     real=${real%/}/${1##*/}
-    # Where /bin leads to /usr/bin, a package may list the file under either name.
+    # If /bin links to /usr/bin, a package may list the file under either name.
     short=${real#/usr}
     [ "$(cd -P -- "${short%/*}/" 2>/dev/null && pwd)" = "${real%/*}" ] || short=$real
     find_dpkg_package "$1" "$real" "$short" || find_rpm_package "$1" || :
@@ -19,7 +19,7 @@ find_dpkg_package() { # PATH PATH PATH
     diverter=
     IFS=$nl
     for line in $listed; do
-        # dpkg-query takes a path for a pattern, so other files may be listed too.
+        # dpkg-query treats a path as a pattern, so other files may be listed too.
         case ${line#*: } in "$1" | "$2" | "$3") ;; *) continue ;; esac
         case $line in
             'local diversion from: '*) protected=yes ;;

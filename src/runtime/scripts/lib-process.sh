@@ -1,7 +1,7 @@
-# What the scripts of the process runtime share.
+# Helpers for the scripts of the process runtime.
 
-# Sets `pid` to the process of a member of the process runtime, and its start time in `started`. By the pid file where it is
-# right (same pid, same start time, same program), else by looking for who runs the member's own binary.
+# Sets $pid and $started to the member's process and its start time. Uses the pid file if its pid, start time and
+# executable match. Otherwise searches for a process that is running the member's binary.
 find_process() { # DIR
     is_in_pid_file "$1" || is_in_proc "$1"
 }
@@ -35,7 +35,7 @@ is_in_proc() { # DIR
           if (target == ENVIRON["EXE"]) { head = substr($0, 1, at - 1); n = split(head, part, "/"); print part[n - 1] } }')
     set -f
     for candidate in $candidates; do
-        # Another run of quorate may be asking the binary for its version.
+        # Skip a `--version` call by another quorate run.
         if tr '\0' '\n' 2>/dev/null <"/proc/$candidate/cmdline" | grep -qx -e --version; then continue; fi
         if look_at "$candidate"; then
             pid=$candidate
@@ -46,14 +46,14 @@ is_in_proc() { # DIR
     return 1
 }
 
-# How the last process of a member of the process runtime ended, as its runner wrote it down.
+# Reports how the member's last process exited, as recorded by its supervisor.
 tell_last_exit() { # DIR
     exit_pid='' exit_started='' exit_code=''
     { read -r exit_pid && read -r exit_started && read -r exit_code; } 2>/dev/null <"$1/exit"
     case $exit_code in
         '' | *[!0-9]*) return 1 ;;
     esac
-    # To the shell, a status above 128 is a signal.
+    # The shell reports a signal as a status above 128.
     if [ "$exit_code" -gt 128 ]; then
         tell exit-signal "$((exit_code - 128))"
     else

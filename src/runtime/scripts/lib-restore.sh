@@ -1,6 +1,6 @@
-# What the scripts share that restore a backup beside a member's data directory.
+# Helpers for the scripts that restore a backup next to a member's data directory.
 
-# Sets `room` to the folder that was made for it; ends the script where what is wanted lies ready already.
+# Sets $room to the working directory of the restore. Exits if the restored data is already staged.
 enter_room() { # DATA ID
     data_dir "$1"
     unit_of_data
@@ -12,11 +12,11 @@ enter_room() { # DATA ID
     done_with ok
 }
 
-# Gives ROOM/data the place where it is looked for, UNIT.quorate-in-ID, with owner, mode and label of what it will replace, or
-# of USER. The data directory comes last: where it is, everything is.
+# Stages the working directory's `data` as UNIT.quorate-in-ID. It gets the owner, mode and label of the data that it
+# will replace, or is owned by USER. The data directory is moved last, so its presence means that staging is complete.
 lay() { # WAL ID USER
-    [ -d "$room/data/member/snap" ] || refuse failed "$room/data has no folder named member/snap"
-    [ -d "$room/data/member/wal" ] || refuse failed "$room/data has no folder named member/wal"
+    [ -d "$room/data/member/snap" ] || refuse failed "$room/data has no member/snap directory"
+    [ -d "$room/data/member/wal" ] || refuse failed "$room/data has no member/wal directory"
     unit_of_wal "$1"
     if [ -n "$unit" ]; then
         part=$unit.part.quorate-in-$2
@@ -33,7 +33,8 @@ lay() { # WAL ID USER
     tell state restored
 }
 
-# What somebody else keeps in the data directory, such as a configuration: the member may need it. Not what is large.
+# Other files in the data directory, such as a config file, are carried over because the member may need them. This is
+# the size limit in KB.
 most_along=262144
 take_along() {
     [ -d "$unit" ] || return 0
@@ -52,7 +53,7 @@ take_along() {
     set -f
 }
 
-put() { # FOLDER LIKE USER
+put() { # DIR REFERENCE USER
     mode=700
     owner=
     if [ -d "$2" ]; then
@@ -61,17 +62,17 @@ put() { # FOLDER LIKE USER
     elif [ -n "$3" ]; then
         owner=$3:
     elif [ -d "$real" ]; then
-        # A WAL directory that is not there belongs to whom the data does.
+        # A new WAL directory gets the owner of the data directory.
         owner=$(stat -c %u:%g -- "$real")
     fi
     if [ -n "$owner" ] && [ "$(stat -c %u:%g -- "$1")" != "$owner" ]; then
-        said=$(chown -R -- "$owner" "$1" 2>&1) || refuse_failed "giving $1 to $owner" "$said"
+        said=$(chown -R -- "$owner" "$1" 2>&1) || refuse_failed "changing the owner of $1 to $owner" "$said"
     fi
     said=$(chmod -- "$mode" "$1" 2>&1) || refuse_failed "setting the mode of $1" "$said"
     if [ -d "$2" ] && command -v selinuxenabled >/dev/null 2>&1 && selinuxenabled; then
-        said=$(chcon -R --reference="$2" -- "$1" 2>&1) || refuse_failed "labelling $1 like $2" "$said"
+        said=$(chcon -R --reference="$2" -- "$1" 2>&1) || refuse_failed "copying the SELinux label of $2 to $1" "$said"
     fi
-    # What takes the place of data must outlive a power cut from the start.
+    # Replacement data must be durable before it is used.
     sync -f -- "$1" 2>/dev/null || sync
     said=$(mv -- "$1" "$unit.quorate-in-$id" 2>&1) || refuse_failed "renaming $1" "$said"
 }

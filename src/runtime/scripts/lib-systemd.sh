@@ -1,13 +1,13 @@
-# What the scripts of the systemd runtime share.
+# Helpers for the scripts of the systemd runtime.
 
-# Sets `prop_NAME` for each of the wanted properties of a unit, in one call.
+# Reads a unit's properties in one call and sets the prop_* variables.
 unit_props() { # UNIT
     prop_load='' prop_active='' prop_sub='' prop_main='' prop_exec='' prop_code='' prop_status='' prop_result=''
     prop_id='' prop_namespace='' prop_restarts='' prop_reload='' prop_file='' prop_group='' prop_type='' prop_began='' prop_hangs=''
     props=$(systemctl show --no-pager -p Id -p LogNamespace -p LoadState -p ActiveState -p SubState -p MainPID -p ExecMainPID \
         -p ExecMainCode -p ExecMainStatus -p Result -p NRestarts -p NeedDaemonReload -p UnitFileState -p ControlGroup \
         -p Type -p ExecMainStartTimestampMonotonic -p RequiredBy -p BoundBy -p ConsistsOf -- "$1" 2>&1)
-    # Some versions exit with 1 when they do not know a property, after printing all the others. The output decides.
+    # Some versions exit with 1 on an unknown property after printing all the others, so check the output instead.
     case $nl$props in
         *"${nl}LoadState="*) ;;
         *) refuse failed "systemctl show $1: $props" ;;
@@ -38,19 +38,20 @@ unit_props() { # UNIT
     unset IFS
     case $prop_load in
         masked) refuse masked "$1 is masked" ;;
-        not-found) refuse missing "$1 is not known to systemd" ;;
+        not-found) refuse missing "systemd has no unit $1" ;;
         loaded) ;;
         *) refuse failed "$1 is in load state '$prop_load'" ;;
     esac
 }
 
-# Waits until the journal has what was logged so far. `--sync` came with systemd 228; without it, a short pause has to do.
+# Waits until the journal has everything logged so far. `--sync` needs systemd 228, so older versions get a short pause
+# instead.
 sync_journal() {
     journalctl --sync >/dev/null 2>&1 || rest 2
 }
 
-# Sets `log_file` and `log_size` where a unit writes its log to a file, which systemctl show does not name. Most do not: that costs a
-# look into their files, no more.
+# Sets $log_file and $log_size if a unit logs to a file, whose name systemctl show does not report. Most units do not,
+# and for them this costs only a grep of their files.
 find_log_file() { # UNIT
     log_file='' log_size=0 files=''
     set +f
@@ -72,25 +73,25 @@ find_log_file() { # UNIT
         /^[ \t]*StandardError[ \t]*=/ { err = value() }
         END {
             place = err == "" || err == "inherit" ? out : err
-            # Where it has a specifier, which file that is only systemd knows.
+            # Only systemd can resolve a path that contains a specifier.
             if (sub(/^(append|file|truncate):/, "", place) && place !~ /%/) print place
         }')
     [ ! -f "$log_file" ] || log_size=$(($(wc -c <"$log_file")))
 }
 
-# The newest lines that came into that file since it had so many bytes.
-tell_log_file() { # BYTES MOST
+# Reports the newest lines of the log file after a byte offset.
+tell_log_file() { # OFFSET MAX-LINES
     [ -f "$log_file" ] || return 0
     now_has=$(($(wc -c <"$log_file")))
     from=$1
-    # One that became shorter was cut or replaced: all of it is new.
+    # A file that shrank was truncated or replaced, so all of it is new.
     [ "$from" -le "$now_has" ] || from=0
     tail -c "+$((from + 1))" "$log_file" | tail -c 67108864 |
         awk -v most="$2" -v nonce="$nonce" "$log_lines"' { add($0) } END { show(nonce " log ") }'
 }
 
-# Units that run and that systemd stops with this one, for they require it or are part of it, as lines of $along; those that hang on
-# these as well.
+# Sets $along to the active units that systemd stops together with this one, one per line: those that require it or are
+# part of it, and their dependents in turn.
 find_along() { # UNIT
     along='' asked=$1
     while [ -n "$asked" ]; do
@@ -108,7 +109,7 @@ find_along() { # UNIT
     done
 }
 
-# One whose start waits for that of etcd is not active yet, and a stop of etcd takes that start away.
+# A unit whose start job is waiting for etcd is not active yet, but stopping etcd cancels that job.
 runs_or_is_to() { # UNIT
     case $(systemctl show --no-pager -p ActiveState -p Job -- "$1" 2>/dev/null) in
         *ActiveState=deactivating*) return 1 ;;
@@ -117,7 +118,8 @@ runs_or_is_to() { # UNIT
     return 1
 }
 
-# Where they are noted until the unit is up again. After a reboot systemd starts them by itself.
+# Prints the path of the file that lists the stopped dependents until the unit is up again. After a reboot, systemd
+# starts them itself.
 along_file() { # UNIT
     printf '/run/quorate-stopped-with-%s' "$1"
 }
@@ -129,14 +131,14 @@ tell_unit() {
     tell restarts "${prop_restarts:-0}"
     tell reload "$prop_reload"
     tell file-state "$prop_file"
-    # ExecMainCode is the CLD_ value of waitid: 1 exited, 2 killed, 3 dumped core; 0 while it runs.
+    # ExecMainCode is the CLD_ value of waitid: 1 exited, 2 killed, 3 dumped core, and 0 while running.
     case $prop_code in
         1) tell exit-code "$prop_status" ;;
         2 | 3) tell exit-signal "$prop_status" ;;
     esac
 }
 
-# Where it is said for one start that a unit joins a cluster that is there.
+# Prints the path of the drop-in that makes a unit join an existing cluster for one start.
 joining_drop_in() { # UNIT
     printf '/run/systemd/system/%s.d/zz-quorate-joining.conf' "$1"
 }

@@ -1,5 +1,7 @@
-# Writes the note beside a data directory: DATA WAL NOTE. On the disk before anything else is done. Beside a WAL directory outside of
-# it lies the same: by its time is told whether the member has written to its log since.
+# Writes the marker file next to a data directory, and syncs it before anything else is done. Arguments: DATA WAL
+# MARKER.
+#
+# An external WAL directory gets the same marker. Its time shows whether the member has written to the WAL since.
 main() {
     data_dir "$1"
     unit_of_wal "$2"
@@ -9,7 +11,7 @@ main() {
     done_with ok
 }
 
-write_note() { # FILE NOTE
+write_note() { # FILE CONTENT
     said=$({ printf '%s\n' "$2" >"$1.part" && flush "$1.part" && mv -f -- "$1.part" "$1"; } 2>&1) || {
         rm -f -- "$1.part"
         refuse_failed "writing $1" "$said"

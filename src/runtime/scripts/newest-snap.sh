@@ -1,15 +1,15 @@
-# The newest raft snapshot of a member: DATA.
+# Reports a member's newest raft snapshot. Arguments: DATA.
 main() {
-    [ -d "$1/member/snap" ] || refuse failed "there is no $1/member/snap"
+    [ -d "$1/member/snap" ] || refuse failed "$1/member/snap does not exist"
     newest=''
     set +f
-    # Names are term and index in hexadecimal of one length: the newest is the last one.
+    # File names are the term and index in fixed-width hexadecimal, so the last one is the newest.
     for file in "$1"/member/snap/????????????????-????????????????.snap; do
         [ ! -f "$file" ] || newest=$file
     done
     set -f
     if [ -n "$newest" ]; then
-        # It holds the whole v2 store, as JSON: what users put there is below /1, the API's own users and roles are below /2.
+        # The snapshot contains the whole v2 store as JSON. User keys are under /1, and users and roles are under /2.
         found=$(grep -aoE '"Path":"/(1|2/users|2/roles)/[^"]+' "$newest" 2>/dev/null | head -n 1)
         case $found in
             '') ;;

@@ -1,4 +1,4 @@
-# What a unit runs right now: UNIT WANT-DIGEST.
+# Reports the current state and process of a unit. Arguments: UNIT WANT-DIGEST.
 main() {
     unit=$1 want=$2
     unit_props "$unit"
@@ -15,7 +15,7 @@ main() {
     done_with ok
 }
 
-# A unit may start etcd through a wrapper that stays: then etcd is another process of the unit's control group.
+# A unit may start etcd through a wrapper that keeps running. etcd is then another process in the unit's control group.
 find_in_group() {
     for root in /sys/fs/cgroup /sys/fs/cgroup/systemd; do
         [ -r "$root$prop_group/cgroup.procs" ] || continue

@@ -1,4 +1,4 @@
-# Reports the package that installs a file: PATH. Changes nothing.
+# Reports the package that owns a file, and changes nothing. Arguments: PATH.
 main() {
     find_package "$1"
     tell package "$package"

@@ -1,12 +1,16 @@
-# Makes ready, while the member runs, what `commit-swap` then puts in place: PATH SOURCE LINK OLD NEW. PATH is the member's
-# binary. A regular file will be replaced by the content of SOURCE, with owner, group, mode and label of the old one; a
-# symbolic link will be made to lead to LINK. OLD and NEW are digests: anything else at PATH belongs to somebody.
-# Where STORE is given, the old binary is kept there first, as STORE/VERSION/etcd. OLD-PRINT and SOURCE-PRINT, where given, are
-# what PATH and SOURCE were when their digests were taken: as long as they are that, nobody reads them again.
+# Stages the new binary while the member is running, for `commit-swap` to install. Arguments:
+#
+#   PATH           the member's binary
+#   SOURCE         the new content if PATH is a regular file. The owner, group, mode and label are preserved
+#   LINK           the new target if PATH is a symbolic link
+#   OLD NEW        the digests before and after. Any other file at PATH was changed externally
+#   STORE VERSION  if given, the old binary is first saved as STORE/VERSION/etcd
+#   OLD-PRINT SOURCE-PRINT
+#                  if given, the fingerprints of PATH and SOURCE when they were hashed. Unchanged files are not reread
 main() {
     path=$1 source=$2 link=$3 old=$4 new=$5 store=$6 version=$7 known_path=$8 known_source=$9
     fresh=${path%/*}/.${path##*/}.quorate-new
-    [ -e "$path" ] || refuse missing "$path is not there"
+    [ -e "$path" ] || refuse missing "$path does not exist"
     [ -f "$path" ] || refuse failed "$path is not a file"
     if [ -e "$fresh" ] || [ -L "$fresh" ]; then rm -f -- "$fresh" 2>/dev/null; fi
     kind='file'
@@ -25,7 +29,7 @@ main() {
         done_with ok
     fi
     [ "$digest" = "$old" ] || refuse digest "$path has digest ${digest:-unreadable}"
-    # The disk needs longer than all that follows.
+    # Sync in the background, because it takes longer than everything below.
     flushing=
     if [ -f "$source" ]; then
         flush "$source" >/dev/null 2>&1 &
@@ -38,16 +42,16 @@ main() {
     fi
     proved=no
     if [ "$kind" = link ]; then
-        [ -f "$link" ] || [ -f "${path%/*}/$link" ] || refuse missing "$link is not there"
-        said=$(ln -s -- "$link" "$fresh" 2>&1) || refuse_failed "making $fresh" "$said"
+        [ -f "$link" ] || [ -f "${path%/*}/$link" ] || refuse missing "$link does not exist"
+        said=$(ln -s -- "$link" "$fresh" 2>&1) || refuse_failed "creating $fresh" "$said"
         prove "$(readlink -f -- "$fresh")"
     else
         prepare_file
     fi
     [ "$proved" = yes ] || digest "$fresh"
-    [ "$digest" = "$new" ] || give_up digest "$fresh came out with digest ${digest:-unreadable}"
+    [ "$digest" = "$new" ] || give_up digest "$fresh has the unexpected digest ${digest:-unreadable}"
     [ -z "$flushing" ] || wait "$flushing"
-    # Only now: a second name is a change of a file's times as well.
+    # Take the fingerprints last, because creating a hard link changes a file's ctime.
     prints "$path" "$fresh"
     tell old-print "$first_print"
     tell new-print "$second_print"
@@ -67,17 +71,17 @@ give_up_failed() {
 }
 
 prepare_file() {
-    # A file that is written to loses its capabilities; the member would start without them.
+    # Writing to a file clears its capabilities, so the member would start without them.
     caps=$(getcap -- "$path" 2>/dev/null)
     [ -z "$caps" ] || refuse capabilities "$caps"
-    [ -f "$source" ] || refuse missing "$source is not there"
+    [ -f "$source" ] || refuse missing "$source does not exist"
     if alike; then
         prove "$source"
         if ln -- "$source" "$fresh" 2>/dev/null; then return 0; fi
         proved=no
     fi
-    # First all that belongs to the old one (owner, mode, ACL, SELinux label), then the new content. Not every cp can leave
-    # the old content out.
+    # Copy the old file's owner, mode, ACL and SELinux label first, then write the new content. Not every cp supports
+    # --attributes-only.
     cp -a --attributes-only -- "$path" "$fresh" 2>/dev/null || {
         rm -f -- "$fresh"
         said=$(cp -a -- "$path" "$fresh" 2>&1) || give_up_failed "copying $path to $fresh" "$said"
@@ -86,11 +90,11 @@ prepare_file() {
     flush "$fresh"
     was=$(stat -c '%u:%g:%a' -- "$path")
     is=$(stat -c '%u:%g:%a' -- "$fresh")
-    [ "$was" = "$is" ] || give_up permission "$fresh came out with owner, group and mode $is in place of $was"
+    [ "$was" = "$is" ] || give_up permission "$fresh has owner, group and mode $is instead of $was"
 }
 
-# Whether a second name for SOURCE can stand in for a copy of it: owner, group and mode are those of the old file, and neither
-# has an access list or a label (ls would mark it). Where it is on another file system, ln says so.
+# Succeeds if a hard link to SOURCE can replace a copy: the owner, group and mode match the old file, and neither file
+# has an ACL or a label (ls would mark it). If SOURCE is on another file system, ln fails later.
 alike() {
     [ ! -L "$source" ] || return 1
     # shellcheck disable=SC2012 # the paths are given, and only the first columns are read
@@ -104,21 +108,21 @@ alike() {
     [ "$1 $3 $4" = "$was" ] && [ "${#1}" = 10 ]
 }
 
-# The digest of what SOURCE is, without reading it where it is what it was when that was taken.
+# Sets $digest for SOURCE, without reading it if its fingerprint is unchanged.
 prove() { # FILE
     fingerprint "$1"
     digest_known "$1" "$known_source" "$new"
     proved=yes
 }
 
-# Sets `digest`, without reading the file where its fingerprint is what it was when the digest was taken.
+# Sets $digest, without reading the file if its fingerprint is unchanged since it was hashed.
 digest_known() { # FILE PRINT DIGEST
     if [ -n "$2" ] && [ "$fingerprint" = "$2" ]; then digest=$3; else digest "$1"; fi
 }
 
-# A package's update would put its own binary back some day.
+# Prints the package that owns the binary, because a package update would overwrite it.
 owner_package() {
-    # Packages put their programs below these; elsewhere there is nobody to ask, and the question costs a tenth of a second.
+    # Packages install programs only under these paths. Skip the query elsewhere, because it takes 100 ms.
     case $1 in
         /usr/local/*) return ;;
         /usr/* | /bin/* | /sbin/*) ;;

@@ -1,12 +1,14 @@
-# The old binary in its place again: PATH KEPT LINK OLD NEW. LINK is what PATH led to where it was a symbolic link, else empty.
-# The member is down, so nothing that is there is needed: PATH may be missing, and the disk full. Only a file at PATH that is
-# neither OLD nor NEW is somebody's, and stays.
+# Restores the old binary. Arguments: PATH SAVED LINK OLD NEW, where LINK is the former target if PATH was a symbolic
+# link, and otherwise empty.
+#
+# The member is down, so this must work even if PATH is missing or the disk is full. It refuses only a file at PATH that
+# matches neither OLD nor NEW, because that file was changed externally.
 main() {
     path=$1 kept=$2 link=$3 old=$4 new=$5
     fresh=${path%/*}/.${path##*/}.quorate-new
-    # What was made ready for the swap is of no use any more, and takes room.
+    # The staged binary is no longer needed, so free its disk space.
     rm -f -- "$fresh" 2>/dev/null
-    [ ! -d "$path" ] || refuse failed "$path is a folder"
+    [ ! -d "$path" ] || refuse failed "$path is a directory"
     if [ -e "$path" ]; then
         digest "$path"
         if [ "$digest" = "$old" ]; then
@@ -16,7 +18,7 @@ main() {
         [ "$digest" = "$new" ] || refuse digest "$path has digest ${digest:-unreadable}"
     fi
     digest "$kept"
-    [ "$digest" = "$old" ] || refuse digest "the kept binary $kept has digest ${digest:-unreadable}"
+    [ "$digest" = "$old" ] || refuse digest "the saved binary $kept has digest ${digest:-unreadable}"
     if [ -L "$path" ] || { [ -n "$link" ] && [ ! -e "$path" ]; }; then
         lead_back
     else
@@ -30,7 +32,7 @@ main() {
     done_with ok
 }
 
-# What the link led to, if that is still the old binary; else the kept one is as good.
+# Links to the former target if it is still the old binary, and otherwise to the saved binary.
 lead_back() {
     to=$kept
     if [ -n "$link" ]; then
@@ -40,10 +42,10 @@ lead_back() {
         esac
         [ "$digest" != "$old" ] || to=$link
     fi
-    said=$(ln -s -- "$to" "$fresh" 2>&1) || refuse_failed "making $fresh" "$said"
+    said=$(ln -s -- "$to" "$fresh" 2>&1) || refuse_failed "creating $fresh" "$said"
 }
 
-# A second name for the kept file: it takes no room. Where it has what belongs to the file in place, or there is none.
+# Hard-links the saved binary, which needs no disk space. Applies only if PATH is missing or has the same attributes.
 same_file() {
     if [ -e "$path" ]; then
         [ "$(belongings "$path")" = "$(belongings "$kept")" ] || return 1
@@ -51,15 +53,15 @@ same_file() {
     ln -- "$kept" "$fresh" 2>/dev/null
 }
 
-# Owner, group, mode and label.
+# Prints the owner, group, mode and label.
 belongings() {
     stat -c '%u:%g:%a:%C' -- "$1" 2>/dev/null || stat -c '%u:%g:%a' -- "$1"
 }
 
-# First all that belongs to the file in place, then the content.
+# Copies the attributes of the current file, then the content of the saved binary.
 copy_of_kept() {
     if [ -e "$path" ]; then
-        # Not every cp can leave the content out.
+        # Not every cp supports --attributes-only.
         said=$({
             { cp -a --attributes-only -- "$path" "$fresh" 2>/dev/null || cp -a -- "$path" "$fresh"; } &&
                 cat -- "$kept" >"$fresh"
@@ -68,7 +70,7 @@ copy_of_kept() {
         said=$(cp -p -- "$kept" "$fresh" 2>&1)
     fi && {
         digest "$fresh"
-        said="$fresh came out with digest ${digest:-unreadable}"
+        said="$fresh has the unexpected digest ${digest:-unreadable}"
         [ "$digest" = "$old" ]
     } && {
         flush "$fresh"
@@ -78,11 +80,12 @@ copy_of_kept() {
     return 1
 }
 
-# Better up with another owner of its file than down: where everybody may run the kept one.
+# The last resort: hard-links the saved binary if it is world-executable. A different file owner is better than a member
+# that stays down.
 any_file() {
     case $(stat -c %a -- "$kept") in
         *[57]) ln -- "$kept" "$fresh" 2>/dev/null && return 0 ;;
     esac
-    refuse_failed "putting $kept back at $path" "$said"
+    refuse_failed "restoring $kept to $path" "$said"
 }
 main "$@" </dev/null

@@ -1,5 +1,7 @@
-# Removes what quorate left on a host: STORE BINARY DATA WAL PATH... Each path is looked at again: only what bears a name that
-# quorate gives, is no link, and is used by nobody. What stays is told with its reason.
+# Removes files that quorate left on a host. Arguments: STORE BINARY DATA WAL PATH...
+#
+# Each path is checked again. It must have one of quorate's names, and must not be a link or in use. Paths that are kept
+# are reported with the reason.
 main() {
     resolve "$@"
     shift 4
@@ -11,11 +13,11 @@ main() {
 
 remove() {
     [ -e "$1" ] || { tell gone "$1"; return; }
-    is_ours "$1" || { tell kept "$1 (not a name that quorate gives)"; return; }
+    is_ours "$1" || { tell kept "$1 (not created by quorate)"; return; }
     case $kind in
         release)
             if is_run_from "$1"; then
-                tell kept "$1 (a process runs from it)"
+                tell kept "$1 (a process is running from it)"
                 return
             fi
             ;;
@@ -30,7 +32,7 @@ remove() {
             fi
             ;;
     esac
-    # It loses its name first: half of it is never taken for a whole one.
+    # Rename it first, so that a partly removed copy is never mistaken for a complete one.
     gone=$1
     if [ "$kind" = beside ] && [ -d "$1" ]; then
         case $1 in

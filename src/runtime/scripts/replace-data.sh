@@ -1,15 +1,16 @@
-# Moves the data of a stopped member aside, and what lies ready in its place: DATA WAL ID. Renames only, and each one says by
-# itself how far it is, so that it can be run again after it was cut off anywhere:
+# Moves a stopped member's data aside and the staged data into its place. Arguments: DATA WAL ID.
 #
-#   UNIT.quorate-in-ID there      not done: what is at UNIT goes aside, then this goes to UNIT
-#   else, UNIT and an aside there done
+# It uses only renames, and the names show the progress, so it can be rerun after an interruption at any point:
+#
+#   UNIT.quorate-in-ID exists                  not done: move UNIT aside, then rename this to UNIT
+#   UNIT and UNIT.quorate-replaced-ID exist    done
 main() {
     data=$1 wal=$2 id=$3
     data_dir "$data"
-    [ -f "$note" ] || refuse not-prepared "the note $note is not there: nothing is replaced without it"
+    [ -f "$note" ] || refuse not-prepared "the marker file $note does not exist, and data is never replaced without it"
     refuse_if_busy "$real" "$wal"
     replaced=no
-    # The WAL first: while it is not in place, the data directory is not either, and nothing can start.
+    # Replace the WAL first. Until it is in place, the data directory is not either, so the member cannot start.
     unit_of_wal "$wal"
     [ -z "$unit" ] || look_first
     unit_of_data
@@ -24,19 +25,20 @@ main() {
     done_with ok
 }
 
-# Nothing is moved before both are known to be ready, or done.
+# Checks that a directory is either staged or already replaced. Both must pass before anything is moved.
 look_first() {
     [ ! -d "$unit.quorate-in-$id" ] || return 0
     [ -d "$unit" ] && [ -d "$unit.quorate-replaced-$id" ] && return 0
-    refuse not-prepared "$unit.quorate-in-$id is not there"
+    refuse not-prepared "$unit.quorate-in-$id does not exist"
 }
 
-# A host that comes up without its disk starts the member on nothing: by this file the data that was put in place is told from that.
+# Marks the staged data. A host that boots without its disk starts the member on an empty directory, and this file
+# distinguishes the two.
 mark() {
     member=$unit.quorate-in-$id
     [ -n "$inner" ] || member=$member/member
     [ -d "$member/snap" ] || return 0
-    said=$(touch -- "$member/quorate-put-in-place" 2>&1) || refuse_failed "writing into $member" "$said"
+    said=$(touch -- "$member/quorate-put-in-place" 2>&1) || refuse_failed "writing to $member" "$said"
     flush "$member"
 }
 
@@ -44,15 +46,15 @@ replace() {
     aside=$unit.quorate-replaced-$id
     [ -d "$unit.quorate-in-$id" ] || return 0
     if [ -e "$unit" ] && [ -e "$aside" ]; then
-        # What was put in place before has run since: it goes aside as well.
+        # A member has run on data that was installed earlier, so move that aside too.
         number=2
         while [ -e "$aside.$number" ]; do number=$((number + 1)); done
         said=$(mv -- "$unit" "$aside.$number" 2>&1) || refuse_failed "moving $unit aside" "$said"
     elif [ -e "$unit" ]; then
         said=$(mv -- "$unit" "$aside" 2>&1) || refuse_failed "moving $unit aside" "$said"
     elif [ ! -e "$aside" ]; then
-        # Nothing was there: an empty folder says so.
-        said=$(mkdir -- "$aside" 2>&1) || refuse_failed "making $aside" "$said"
+        # There was no data. An empty directory records that.
+        said=$(mkdir -- "$aside" 2>&1) || refuse_failed "creating $aside" "$said"
     fi
     said=$(mv -- "$unit.quorate-in-$id" "$unit" 2>&1) || refuse_failed "moving $unit.quorate-in-$id to $unit" "$said"
     flush "${unit%/*}/"

@@ -1,5 +1,6 @@
-# Makes the folder beside a data directory that a backup is restored in: DATA WAL ID NEED-KB USER. What an earlier try of a
-# restore left there, and no note speaks of, goes. Nothing that runs is touched.
+# Creates the working directory for a restore, next to the data directory. Arguments: DATA WAL ID NEED-KB USER.
+#
+# Removes leftovers of earlier restores that no marker file refers to. Does not affect a running member.
 main() {
     data=$1 wal=$2 id=$3 need=$4 user=$5
     data_dir "$data"
@@ -7,7 +8,7 @@ main() {
     if [ -n "$unit" ]; then
         clear_leftovers
     elif [ -n "$wal" ] && [ "$(readlink -f -- "$wal")" != "$real/member/wal" ]; then
-        refuse failed "$wal leads into $real, at another place than member/wal, where the restored WAL would be"
+        refuse failed "$wal is inside $real but is not member/wal, where the restored WAL goes"
     fi
     unit_of_data
     if [ -d "$unit.quorate-in-$id" ]; then
@@ -15,19 +16,19 @@ main() {
         done_with ok
     fi
     if [ ! -d "$real" ] && [ -n "$user" ]; then
-        id -u -- "$user" >/dev/null 2>&1 || refuse missing "there is no user $user"
+        id -u -- "$user" >/dev/null 2>&1 || refuse missing "the user $user does not exist"
     fi
     clear_leftovers
     free=$(df -Pk -- "${unit%/*}/" | awk 'NR == 2 { print $4 + 0 }')
-    [ "${free:-0}" -gt "$need" ] || refuse no-space "restoring takes $need KB beside $unit, and there are $free KB free"
+    [ "${free:-0}" -gt "$need" ] || refuse no-space "the restore needs $need KB next to $unit, but only $free KB are free"
     room=$unit.quorate-restoring-$id
-    said=$(mkdir -- "$room" 2>&1) || refuse_failed "making $room" "$said"
+    said=$(mkdir -- "$room" 2>&1) || refuse_failed "creating $room" "$said"
     tell state made
     tell room "$room"
     done_with ok
 }
 
-# What was begun and never named in a note. While there is a note, what lies ready belongs to it.
+# Removes unfinished restores. While a marker file exists, the staged data belongs to it and is kept.
 clear_leftovers() {
     set +f
     for left in "$unit".quorate-restoring-*; do

@@ -1,16 +1,18 @@
-# Says for one start that a unit joins a cluster that is there: UNIT WORDS. WORDS are put at the end of the unit's own command,
-# quoted as a unit file wants them: to etcd the last of one name counts, and whatever else the unit does to start it stays.
-# Below /run, so that a reboot takes it away; the unit itself stays as it is.
+# Makes a unit join an existing cluster for one start. Arguments: UNIT WORDS.
+#
+# A drop-in appends WORDS, quoted for a unit file, to the unit's command. etcd uses the last occurrence of a flag, and
+# the rest of the command is preserved. The drop-in is under /run, so a reboot removes it, and the unit itself is not
+# changed.
 main() {
     unit_props "$1"
     drop_in=$(joining_drop_in "$1")
-    # What an earlier try left would be in the command already.
+    # A drop-in from an earlier attempt would already be part of the command.
     if [ -e "$drop_in" ]; then
         rm -f -- "$drop_in"
         systemctl daemon-reload >/dev/null 2>&1
     fi
     command=$(own_command "$1")
-    [ -n "$command" ] || refuse failed "the command of $1 is not one that words can be put at the end of (busctl is needed too)"
+    [ -n "$command" ] || refuse failed "cannot append arguments to the command of $1 (this requires busctl and a single ExecStart)"
     said=$({ mkdir -p -- "${drop_in%/*}" &&
         printf '[Service]\nExecStart=\nExecStart=%s %s\n' "$command" "$2" >"$drop_in.part" &&
         mv -f -- "$drop_in.part" "$drop_in"; } 2>&1) || {
@@ -22,8 +24,8 @@ main() {
     done_with ok
 }
 
-# The one command of the unit, word by word in quotes, as systemd has it: what `%` stands for is in it, what `$` stands for is
-# not yet. Nothing where there is none, or more than one. Before version 233, systemd has not expanded `%` yet either.
+# Prints the unit's command as systemd reports it, with each word quoted. `%` specifiers are expanded from systemd 233
+# on, and `$` variables are not. Prints nothing unless there is exactly one command.
 own_command() { # UNIT
     version=$(systemctl --version 2>/dev/null | awk 'NR == 1 { print $2 + 0 }')
     set -- "$(busctl --no-pager call org.freedesktop.systemd1 /org/freedesktop/systemd1 \
@@ -36,7 +38,7 @@ own_command() { # UNIT
                 word[++words] = substr(rest, RSTART, RLENGTH)
                 rest = substr(rest, RSTART + RLENGTH)
             }
-            # The path of the program, then its own name for itself, then what it is given.
+            # The words are the path of the program, argv[0], and then the arguments.
             line = word[1]
             for (i = 3; i <= words; i++) line = line " " word[i]
             if (version >= 233) gsub(/%/, "%%", line)

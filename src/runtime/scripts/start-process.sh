@@ -1,8 +1,10 @@
-# Starts a member of the process runtime: DIR HUNDREDTHS LINES DATA WAL [ARGUMENT...]. More arguments are for this start alone: to etcd the
-# last of one name counts. In a session of its own, so that it lives on without us
-# and without a terminal. A runner waits for it and writes down how it ended.
+# Starts a member of the process runtime. Arguments: DIR HUNDREDTHS LINES DATA WAL [ARGUMENT...].
+#
+# Extra arguments apply only to this start, and win because etcd uses the last occurrence of a flag. The member runs in
+# its own session, so it outlives the connection and has no terminal. A supervisor waits for it and records its exit
+# status.
 main() {
-    dir=$(cd -P -- "$1" 2>/dev/null && pwd) || refuse missing "$1 is not there"
+    dir=$(cd -P -- "$1" 2>/dev/null && pwd) || refuse missing "$1 does not exist"
     most=$2 lines=$3 data=$4 wal=$5
     shift 5
     runs_already
@@ -12,7 +14,7 @@ main() {
         refuse busy "$who is using $data and was not started from $dir/etcd; stop it first"
     fi
     for file in etcd args; do
-        [ -f "$dir/$file" ] || refuse missing "$dir/$file is not there"
+        [ -f "$dir/$file" ] || refuse missing "$dir/$file does not exist"
     done
     said=$({ : >>"$dir/log"; } 2>&1) || refuse_failed "writing $dir/log" "$said"
     size=$(wc -c <"$dir/log")
@@ -33,10 +35,10 @@ main() {
         [ "$((now - began))" -lt "$most" ] || break
         rest 005
     done
-    # The pid file may be a moment behind; a process that has not become etcd yet is not the member yet.
+    # The pid file may lag, and the process counts as the member only after it has exec'd etcd.
     while ! is_in_pid_file "$dir"; do
         now
-        [ "$((now - began))" -lt "$((most + 500))" ] || refuse failed "no process of $dir/etcd was seen 5 s after its start"
+        [ "$((now - began))" -lt "$((most + 500))" ] || refuse failed "no process is running $dir/etcd 5 s after it was started"
         if find_exit; then
             runs_already
             tell died "$exit_pid"
@@ -49,8 +51,8 @@ main() {
     ready
 }
 
-# Ends the script if the member is running. The pid and exit files know nothing of a process that was started by hand, so /proc is
-# always searched, and the files are corrected.
+# Exits if the member is already running. The pid and exit files miss a process that was started manually, so this also
+# searches /proc and corrects them.
 runs_already() {
     if ! is_in_pid_file "$dir"; then
         is_in_proc "$dir" || return 0
@@ -77,22 +79,22 @@ find_exit() {
     [ -n "$exit_pid" ]
 }
 
-# Lists of one word a line: the arguments, and the environment (nothing of ours gets into it). The runner reads that itself: in its
-# arguments everybody on the host would see it.
-start() { # MORE...
+# Starts the supervisor. The args and env files have one word per line, and the script's environment is not inherited.
+# The supervisor reads env itself, because its arguments are visible to every user on the host.
+start() { # EXTRA-ARGUMENT...
     more=$#
     set -- "$@" "$dir/etcd"
     while IFS= read -r word || [ -n "$word" ]; do
         set -- "$@" "$word"
     done <"$dir/args"
-    # Those that came first go to the end.
+    # Rotate the extra arguments to the end.
     while [ "$more" -gt 0 ]; do
         word=$1
         shift
         set -- "$@" "$word"
         more=$((more - 1))
     done
-    # shellcheck disable=SC2016 # it is the runner that fills these in
+    # shellcheck disable=SC2016 # the supervisor expands these
     env -i "PATH=$PATH" "HOME=$dir" setsid sh -c '
         trap "" HUP
         dir=$1

@@ -1,6 +1,7 @@
-# Sends SIGTERM to a member of the process runtime and waits: DIR HUNDREDTHS DATA WAL ROOM. Never another signal.
+# Sends SIGTERM, and never any other signal, to a member of the process runtime and waits for it to exit. Arguments: DIR
+# HUNDREDTHS DATA WAL SPACE-CHECK.
 main() {
-    dir=$(cd -P -- "$1" 2>/dev/null && pwd) || refuse missing "$1 is not there"
+    dir=$(cd -P -- "$1" 2>/dev/null && pwd) || refuse missing "$1 does not exist"
     most=$2 data=$3 wal=$4 room=$5
     if ! find_process "$dir"; then
         tell was inactive
@@ -22,12 +23,12 @@ main() {
             tell_alive "$ours"
             done_with ok
         fi
-        # Finely at first: etcd is mostly gone within 20 ms, and clients wait for us.
+        # Poll quickly at first, because etcd usually exits within 20 ms and clients are waiting.
         if [ "$((now - began))" -lt 100 ]; then rest 005; else rest 05; fi
     done
     now
     tell took "$((now - began))"
-    # The runner writes the status down right after the process is gone.
+    # The supervisor records the status just after the process exits.
     for _ in 1 2 3 4 5 6 7 8 9 10; do
         exit_pid=
         { read -r exit_pid; } 2>/dev/null <"$dir/exit"
@@ -42,7 +43,7 @@ still_used() {
     data=$(cd -P -- "$data" 2>/dev/null && pwd) || return 0
     if is_busy "$data" "$wal"; then
         name_holder
-        refuse busy "$who still has files below $data open"
+        refuse busy "$who still has open files under $data"
     fi
 }
 main "$@" </dev/null

@@ -1,4 +1,4 @@
-# Removes the note beside a data directory, and copies that were laid ready and never used: DATA WAL.
+# Removes the marker file next to a data directory, and any staged copies that were never used. Arguments: DATA WAL.
 main() {
     data_dir "$1"
     unit_of_data
@@ -7,7 +7,7 @@ main() {
     [ -z "$unit" ] || remove_copies
     remove_note "$note"
     [ -z "$unit" ] || remove_note "$unit.quorate-replacing"
-    # Not before: without it, the note would say that this is other data.
+    # Remove this file last. A marker without it would mean that the data is not the replacement.
     flush "${note%/*}/"
     remove_note "$real/member/quorate-put-in-place"
     done_with ok

@@ -24,11 +24,11 @@ use crate::units::MemberName;
 
 const UNIT_DIR: &str = "/etc/systemd/system";
 
-/// Programs of a release that a systemd member gets in its folder for binaries.
+/// The programs that are installed in a systemd member's binary directory.
 const PROGRAMS: [&str; 2] = ["etcd", "etcdctl"];
 
 impl Site {
-    /// A member that systemd runs, as it was observed.
+    /// Returns the site of a member that systemd runs, from its observed paths.
     pub fn systemd(
         runtime: &Systemd,
         binary: &str,
@@ -52,7 +52,7 @@ impl Layout for Systemd {
     fn site(&self, _name: &MemberName, known: KnownPaths<'_>) -> Result<Site, RuntimeError> {
         let binary = match known.binary {
             Some(binary) => binary.to_owned(),
-            None => format!("{}/etcd", check_path("folder for binaries", &self.bin_dir)?),
+            None => format!("{}/etcd", check_path("binary directory", &self.bin_dir)?),
         };
         Site::systemd(self, &binary, known.data_dir.unwrap_or(DEFAULT_DATA_DIR), known.wal_dir)
     }
@@ -121,7 +121,7 @@ impl MemberRuntime for SystemdMember<'_> {
             return Err(RuntimeError::Value {
                 what: "unit",
                 value: self.unit.to_owned(),
-                rule: "is not of a plain process",
+                rule: "does not belong to a plain process",
             });
         };
         let store = store_dir(&spec.runtime)?;
@@ -130,7 +130,7 @@ impl MemberRuntime for SystemdMember<'_> {
         let (unit, data_dir) = (systemd.unit.as_str(), spec.site()?.data_dir);
         let text = templates.render_unit(spec)?;
         let file = format!("{UNIT_DIR}/{unit}");
-        let bin_dir = check_path("folder for binaries", &systemd.bin_dir)?;
+        let bin_dir = check_path("binary directory", &systemd.bin_dir)?;
         let mut args = vec![unit, &file, text.trim_end(), check_user(systemd)?, &data_dir, &bin_dir];
         for (program, source) in PROGRAMS.iter().zip(&staged) {
             args.extend([*program, source.as_str()]);
@@ -140,16 +140,16 @@ impl MemberRuntime for SystemdMember<'_> {
 
     async fn remove(&self) -> Result<(), RuntimeError> {
         let value = self.site.binary.clone();
-        Err(RuntimeError::Value { what: "member", value, rule: "is run by systemd: quorate does not remove it" })
+        Err(RuntimeError::Value { what: "member", value, rule: "is run by systemd, so quorate does not remove it" })
     }
 }
 
-/// Whole seconds, at least one: what `timeout` takes everywhere.
+/// Formats a duration as whole seconds, at least one, which every `timeout` implementation accepts.
 fn seconds(span: Duration) -> String {
     span.as_millis().div_ceil(1000).max(1).to_string()
 }
 
-/// Words as a command line in a unit file has them.
+/// Quotes arguments for a command line in a unit file.
 fn in_a_unit(words: &[String]) -> String {
     words.iter().map(|word| systemd_quote(word, "%$")).collect::<Vec<_>>().join(" ")
 }

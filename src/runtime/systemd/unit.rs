@@ -11,13 +11,13 @@ use crate::spec::model::{Runtime, Systemd};
 
 const UNIT_TEMPLATE: &str = include_str!("../../../modules/runtime/systemd/etcd.service.j2");
 
-/// Where the template is below a folder of the user's own.
+/// The path of the template within a user's template directory.
 const UNIT_TEMPLATE_FILE: &str = "systemd/etcd.service.j2";
 
-/// Largest template that is read.
+/// The maximum size of a template.
 const MOST_TEMPLATE: u64 = 1024 * 1024;
 
-/// The templates: built in, or the user's own.
+/// The built-in or user-provided templates.
 #[derive(Debug, Clone)]
 pub struct Templates {
     name: String,
@@ -31,7 +31,8 @@ impl Default for Templates {
 }
 
 impl Templates {
-    /// Takes what is in `dir` (laid out as `modules/runtime`), and for the rest what is built in.
+    /// Loads the templates in `dir`, which is laid out like `modules/runtime`. Any that are missing default to the
+    /// built-in ones.
     pub fn from_dir(dir: &Path) -> Result<Self, RuntimeError> {
         let file = dir.join(UNIT_TEMPLATE_FILE);
         let name = file.display().to_string();
@@ -46,20 +47,20 @@ impl Templates {
         Ok(Self { name, unit })
     }
 
-    /// The user's own template of a unit, if these have one.
+    /// Returns the user's unit template, if there is one.
     pub fn own_unit(&self) -> Option<UnitTemplate> {
         let is_own = self.unit != UNIT_TEMPLATE;
         is_own.then(|| UnitTemplate { name: self.name.clone(), text: self.unit.clone() })
     }
 
-    /// The text of the unit file of a new member: by the template that came with it, else by these.
+    /// Renders a new member's unit file, using the template in `spec` if it has one.
     pub fn render_unit(&self, spec: &CreateSpec) -> Result<String, RuntimeError> {
         let (template, text) = match &spec.unit_template {
             Some(own) => (own.name.as_str(), own.text.as_str()),
             None => (self.name.as_str(), self.unit.as_str()),
         };
         let Runtime::Systemd(systemd) = &spec.runtime else {
-            return Err(wrong("member", spec.name.as_str(), "is a plain process: it has no unit"));
+            return Err(wrong("member", spec.name.as_str(), "is a plain process and has no unit"));
         };
         check_unit(&systemd.unit)?;
         let site = spec.site()?;
@@ -90,7 +91,7 @@ impl Templates {
     }
 }
 
-/// The text of the unit file of a new member, by its own template or the built-in one.
+/// Renders a new member's unit file, using its own template or the built-in one.
 pub fn render_unit(spec: &CreateSpec) -> Result<String, RuntimeError> {
     Templates::default().render_unit(spec)
 }
@@ -103,14 +104,15 @@ pub(super) fn check_user(systemd: &Systemd) -> Result<&str, RuntimeError> {
     if good { Ok(user) } else { Err(wrong("user", user, "is not a plain account name")) }
 }
 
-/// In the program's own path, systemd does not undo `$$`: so there is no `$` in it.
+/// Checks that a program path has only plain characters. systemd does not unescape `$$` in that path, so it must not
+/// contain `$`.
 fn plain_program(path: &str) -> Result<&str, RuntimeError> {
     let good = path.bytes().all(|b| b.is_ascii_alphanumeric() || b"/-_.+".contains(&b));
-    if good { Ok(path) } else { Err(wrong("binary", path, "has other characters than letters, digits and /-_.+")) }
+    if good { Ok(path) } else { Err(wrong("binary", path, "contains characters other than letters, digits and /-_.+")) }
 }
 
-/// One word in a unit file: quoted, with what systemd would expand there (`doubled`) doubled. In a command line that is
-/// `%` and `$`, in `Environment=` only `%`.
+/// Quotes one word for a unit file, and doubles the characters in `doubled`, which systemd would otherwise expand.
+/// Those are `%` and `$` in a command line, and only `%` in `Environment=`.
 pub(super) fn systemd_quote(value: &str, doubled: &str) -> String {
     let mut word = String::with_capacity(value.len() + 2);
     word.push('"');
@@ -179,7 +181,7 @@ mod tests {
         insta::assert_snapshot!(render_unit(&spec()).unwrap());
     }
 
-    /// systemd would wait for ever for one that never says so, and a host for all its units with it.
+    /// With Type=notify, systemd would wait forever for such a version, and so would the host's other units.
     #[test]
     fn a_version_that_does_not_tell_systemd_when_it_is_ready() {
         let kind = |tells_ready| {

@@ -1,4 +1,4 @@
-//! Keep, swap, and swap back.
+//! Tests saving, swapping and restoring binaries.
 
 use futures_util::future::join_all;
 use std::fs;
@@ -59,7 +59,7 @@ async fn a_file_is_replaced_in_one_rename_and_keeps_its_owner_and_mode() {
     let after = fs::metadata(&b.path).unwrap();
     assert_eq!((before.uid(), before.gid(), before.mode()), (after.uid(), after.gid(), after.mode()));
     nothing_half_done(&bench);
-    // Again, from any point.
+    // Each step can be repeated.
     assert_eq!(commit_swap(&bench.host, &prepared).await.unwrap(), SwapState::Already);
     let (state, prepared) = swap_binary(&bench.host, &b.swap()).await.unwrap();
     assert_eq!((state, prepared.already), (SwapState::Already, true));
@@ -78,7 +78,7 @@ async fn a_link_is_pointed_elsewhere_and_back() {
     let SwapTarget::Link { old_target } = prepared.target else { panic!("it is a link") };
     assert_eq!(old_target, "../bin/etcd");
     assert_eq!(fs::read_link(&b.path).unwrap().to_str().unwrap(), b.staged);
-    assert_eq!(digest_of(&bench.path("bin/etcd")), b.old, "what the link led to is left as it is");
+    assert_eq!(digest_of(&bench.path("bin/etcd")), b.old, "the link's old target is unchanged");
 
     let mut back = SwapBack {
         path: b.path.clone(),
@@ -89,7 +89,7 @@ async fn a_link_is_pointed_elsewhere_and_back() {
     };
     assert_eq!(swap_back(&bench.host, &back).await.unwrap(), SwapState::Swapped);
     assert_eq!(fs::read_link(&b.path).unwrap().to_str().unwrap(), "../bin/etcd");
-    // What it led to is gone: the kept one is used.
+    // The old target is gone, so the saved binary is used.
     swap_binary(&bench.host, &b.swap()).await.unwrap();
     fs::remove_file(bench.path("bin/etcd")).unwrap();
     back.old_target = Some("../bin/etcd".to_owned());
@@ -127,7 +127,8 @@ async fn preparing_keeps_the_old_binary_and_the_swap_leaves_it_alone() {
     assert_eq!(digest_of(kept.as_ref()), b.old);
     assert_eq!(commit_swap(&bench.host, &prepared).await.unwrap(), SwapState::Swapped);
     assert_eq!((b.now(), digest_of(kept.as_ref())), (b.new, b.old));
-    // Writing to the new file does not reach the kept one. The staged one may be the same file: its digest tells.
+    // Writing to the new file does not affect the saved one. The staged file may be the same inode, which its digest
+    // reveals.
     fs::write(&b.path, "written over").unwrap();
     assert_eq!(digest_of(kept.as_ref()), b.old);
     let back = SwapBack { path: b.path.clone(), kept, old_target: None, old: b.old, new: b.new };
@@ -137,7 +138,7 @@ async fn preparing_keeps_the_old_binary_and_the_swap_leaves_it_alone() {
     assert!(matches!(error, RuntimeError::Refused { refusal: Refusal::Digest, .. }), "{error}");
 }
 
-/// `sha256sum -c` reads it as well.
+/// The digest file is in the format that `sha256sum -c` reads.
 #[tokio::test]
 async fn beside_a_kept_binary_stands_what_it_was_until_another_comes_in_its_place() {
     let bench = Bench::new().await;
@@ -151,7 +152,7 @@ async fn beside_a_kept_binary_stands_what_it_was_until_another_comes_in_its_plac
     assert!(!fs::exists(&note).unwrap());
 }
 
-/// Members of one host whose binaries are names of one file, made ready at the same time, with nothing in the store yet.
+/// Members on one host, whose binaries are hard links to one file, save it concurrently to an empty store.
 #[tokio::test]
 async fn one_file_under_several_names_is_kept_by_all_at_once() {
     let bench = Bench::new().await;
@@ -225,9 +226,9 @@ async fn what_was_prepared_is_checked_again_where_it_is_not_as_it_was() {
     let error = commit_swap(&bench.host, &prepared).await.unwrap_err();
     assert!(matches!(error, RuntimeError::Refused { refusal: Refusal::NotPrepared, .. }), "{error}");
     assert_eq!(b.now(), b.old);
-    // It may have been a second name of the staged file.
+    // It may have been a hard link to the staged file.
     program(b.staged.as_ref(), "new build");
-    // A touched old file with the same content is still the old file.
+    // A rewritten file with the same contents still counts as the old binary.
     let prepared = prepare_swap(&bench.host, &b.swap(), None).await.unwrap();
     program(&bench.path("bin/etcd"), "old build");
     assert_eq!(commit_swap(&bench.host, &prepared).await.unwrap(), SwapState::Swapped);
@@ -265,7 +266,7 @@ struct Swapped {
     back: SwapBack,
 }
 
-/// The new binary is in place, the old one kept.
+/// Installs the new binary and saves the old one.
 async fn swapped(bench: &Bench) -> Swapped {
     let b = binaries(bench);
     let store = bench.text("store");
@@ -284,7 +285,7 @@ async fn the_old_binary_is_put_back_where_there_is_no_file_any_more() {
     assert_eq!(swap_back(&bench.host, &back).await.unwrap(), SwapState::Swapped);
     assert_eq!(b.now(), b.old);
     assert_eq!(fs::metadata(&b.path).unwrap().mode() & 0o777, 0o755);
-    // The same where it was a link.
+    // The same applies if it was a symbolic link.
     fs::remove_file(&b.path).unwrap();
     let link = SwapBack { old_target: Some("../gone/etcd".to_owned()), ..back.clone() };
     assert_eq!(swap_back(&bench.host, &link).await.unwrap(), SwapState::Swapped);
@@ -325,7 +326,7 @@ async fn putting_back_needs_no_room_on_the_disk() {
     let prepared = prepare_swap(&bench.host, &swap, Some(&Keep { store: &store, version: &OLD })).await.unwrap();
     commit_swap(&bench.host, &prepared).await.unwrap();
     let kept = prepared.kept.unwrap();
-    // The account of the service owns the file; the kept one is what it was.
+    // The service account may own the file. The saved binary is unchanged.
     for owner in [0, 12345] {
         std::os::unix::fs::chown(on_disk("etcd"), Some(owner), Some(owner)).unwrap();
         let filled = std::process::Command::new("sh")

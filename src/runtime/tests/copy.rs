@@ -1,4 +1,4 @@
-//! Rollback points.
+//! Tests rollback points.
 
 use std::fs;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, symlink};
@@ -25,7 +25,7 @@ fn request() -> CopyRequest {
     }
 }
 
-/// Each file system that etcd runs on can keep one of these.
+/// Every file system that etcd runs on supports this extended attribute.
 const ATTRIBUTE: &str = "user.note";
 
 fn data(bench: &Bench) -> Site {
@@ -60,10 +60,10 @@ async fn a_point_that_is_given_up_says_by_which_run() {
     assert!(!Path::new(&format!("{gone}.json")).exists());
 }
 
-/// Path; owner, group and mode; time; an attribute; and the digest.
+/// A file's path, ownership and mode, mtime, extended attribute and digest.
 type Entry = (String, [u32; 3], [i64; 2], Vec<u8>, Option<Sha256>);
 
-/// Everything below a folder.
+/// Returns an entry for everything under a directory.
 fn picture(folder: &Path) -> Vec<Entry> {
     let mut seen = Vec::new();
     let mut folders = vec![folder.to_owned()];
@@ -121,7 +121,7 @@ async fn the_copy_is_exact_and_lies_beside_with_a_note() {
     );
 }
 
-/// What etcd does with its log: 64 MB are reserved, and written from the front.
+/// Preallocates 64 MB and writes from the start, as etcd does with a WAL file.
 fn reserve(wal: &Path) {
     let made = std::process::Command::new("fallocate").args(["-l", "64000000"]).arg(wal).status().unwrap();
     assert!(made.success(), "fallocate: {made}");
@@ -159,7 +159,7 @@ async fn an_equal_copy_is_kept_and_an_older_one_made_again() {
     let site = data(&bench);
     let first = copy_data_dir(&bench.host, &site, &request(), DEADLINE, &|_| {}).await.unwrap();
     assert!(!copy_data_dir(&bench.host, &site, &request(), DEADLINE, &|_| {}).await.unwrap().copied);
-    // It ran on and was stopped again, in the same run.
+    // The member ran again and was stopped again in the same run.
     fs::write(Path::new(&site.data_dir).join("member/wal/0000000000000000-0000000000000000.wal"), "more").unwrap();
     let second = copy_data_dir(&bench.host, &site, &request(), DEADLINE, &|_| {}).await.unwrap();
     assert!(second.copied);
@@ -189,7 +189,7 @@ async fn a_wal_directory_of_its_own_is_copied_beside_itself() {
     let wal = point.wal_path.unwrap();
     assert_eq!(wal, format!("{}.quorate-01J-run_1-v3.1.20", bench.text("fast/wal")));
     assert_eq!(picture(&bench.path("fast/wal")), picture(wal.as_ref()));
-    // Inside the data directory it is part of the copy.
+    // A WAL directory inside the data directory is part of the same copy.
     site.wal_dir = Some(format!("{}/member/wal", site.data_dir));
     assert_eq!(copy_data_dir(&bench.host, &site, &request(), DEADLINE, &|_| {}).await.unwrap().wal_path, None);
 }
@@ -248,7 +248,7 @@ async fn a_full_disk_leaves_no_part_behind() {
     assert_eq!(names(&small.path), ["data"]);
 }
 
-/// A disk that takes its time: what is there by now is told while the copy is made, and the end of it is not waited for.
+/// On a slow disk, progress is reported while the copy is still running.
 #[tokio::test]
 async fn it_is_told_how_far_a_copy_is() {
     let bench = Bench::new().await;
@@ -256,9 +256,9 @@ async fn it_is_told_how_far_a_copy_is() {
     let part = format!("{}.part.quorate-run-v3.1.20", site.data_dir);
     fs::create_dir(&part).unwrap();
     fs::write(format!("{part}/db"), vec![7u8; 3 << 20]).unwrap();
-    let (told, mut heard) = tokio::sync::mpsc::unbounded_channel();
-    let progress = move |done| told.send(done).unwrap();
-    // It lasts until it was told.
+    let (sender, mut heard) = tokio::sync::mpsc::unbounded_channel();
+    let progress = move |done| sender.send(done).unwrap();
+    // The fake copy lasts until progress is reported.
     let copying = tokio::time::timeout(DEADLINE, heard.recv());
     let told =
         crate::runtime::copied::while_copying(&bench.host, &[&site.data_dir], "run-v3.1.20", &progress, copying).await;

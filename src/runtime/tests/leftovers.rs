@@ -1,4 +1,4 @@
-//! What was left on a host: found by its name, removed when it is ours and nobody uses it.
+//! Tests that leftovers are found by name, and removed only if they are quorate's and unused.
 
 use std::fs;
 use std::os::unix::fs::symlink;
@@ -9,7 +9,7 @@ use crate::runtime::*;
 
 const POINT: &str = "quorate-20260101T000000Z-aa-v3.1.20";
 
-/// A member whose data and WAL are in folders with odd names, and a store.
+/// Creates a store, and a member whose data and WAL directories have unusual names.
 fn odd_site(bench: &Bench) -> (Site, String) {
     let store = bench.text("my store");
     let binary = bench.path("bin/etcd");
@@ -38,7 +38,7 @@ async fn found(bench: &Bench, site: &Site, store: &str) -> Vec<(String, Leftover
     let all = leftovers(&bench.host, site, store).await.unwrap();
     let mut all: Vec<_> = all
         .into_iter()
-        // Backups of others that run on this machine.
+        // Ignore the backups of other tests that run on this machine.
         .filter_map(|left| Some((left.path.strip_prefix(&here)?.to_owned(), left.kind)))
         .collect();
     all.sort_by(|one, other| one.0.cmp(&other.0));
@@ -57,7 +57,7 @@ async fn everything_of_ours_is_found_and_nothing_else() {
         &format!("my data.part.{POINT}"),
         "my store/3.1.20",
         "my data.quorate-replaced-r2",
-        // Of somebody else.
+        // These are not quorate's.
         "my data.bak",
         "my data 2.quorate-x",
         "my store/notes",
@@ -92,7 +92,7 @@ async fn everything_of_ours_is_found_and_nothing_else() {
     let removed = remove_leftovers(&bench.host, &site, &store, &paths).await.unwrap();
     assert_eq!((removed.gone.len(), removed.kept), (8, Vec::new()));
     assert!(found(&bench, &site, &store).await.is_empty());
-    assert!(!bench.path(&note).exists(), "the note goes with what it is of");
+    assert!(!bench.path(&note).exists(), "the marker file is removed with its rollback point");
     for stays in [
         "my data.bak/x",
         "my data 2.quorate-x/x",
@@ -124,7 +124,7 @@ async fn only_what_is_ours_and_unused_is_removed_whatever_is_asked_for() {
     for path in &others[..3] {
         assert!(Path::new(path).join("x").exists(), "{path}");
     }
-    // In use: a release that the member's binary leads into, a copy that a process has open.
+    // Two things are in use: a release that the member's binary links to, and a copy that a process has open.
     let kept_binary = bench.path("my store/3.2.32/etcd");
     program(&kept_binary, "new");
     fs::remove_file(&site.binary).unwrap();
@@ -138,7 +138,7 @@ async fn only_what_is_ours_and_unused_is_removed_whatever_is_asked_for() {
     assert!(removed.kept[1].contains("has it open"), "{removed:?}");
     assert!(kept_binary.exists() && Path::new(&point).exists());
     drop(open);
-    // While data is being replaced, nothing beside it goes.
+    // Nothing next to the data is removed while it is being replaced.
     fs::write(bench.path("my data.quorate-replacing"), "{}").unwrap();
     let removed = remove_leftovers(&bench.host, &site, &store, std::slice::from_ref(&point)).await.unwrap();
     assert_eq!(removed.gone, Vec::<String>::new());

@@ -1,5 +1,6 @@
-//! Tests on this machine, without root: a shell under the name `etcd` stands in for etcd (its exe is then the member's
-//! own file, as with the real one), and the real one where `QUORATE_TEST_ETCD` names a folder of VERSION/etcd.
+//! Tests that run on this machine without root. A shell named `etcd` stands in for etcd, so its exe is the member's own
+//! file, as with the real binary. Real etcd is used if `QUORATE_TEST_ETCD` names a directory that contains
+//! VERSION/etcd.
 
 mod binary;
 mod copy;
@@ -26,7 +27,7 @@ use crate::units::Sha256;
 
 use crate::runtime::{MemberNow, Site};
 
-/// A script for the stand-in: says that it runs, and ends by SIGTERM.
+/// A script for the stand-in, which logs that it is serving and exits on SIGTERM.
 const SERVES: &str =
     "echo serving; exec 0</dev/null; trap 'echo bye; trap - TERM; kill -TERM $$' TERM; while :; do sleep 0.02; done";
 
@@ -43,7 +44,7 @@ impl Bench {
     }
 
     fn path(&self, name: &str) -> PathBuf {
-        // Where the temporary folder is behind a link, /proc shows the real path.
+        // If the temporary directory is behind a symbolic link, /proc shows the real path.
         self.dir.path().canonicalize().unwrap().join(name)
     }
 
@@ -59,7 +60,7 @@ impl Bench {
         Site::process(&self.runtime(), &"m1".parse().unwrap(), None, None).unwrap()
     }
 
-    /// A member whose `etcd` is a shell that runs `script`.
+    /// Creates a member whose `etcd` is a shell that runs `script`.
     fn stand_in(&self, script: &str) -> Site {
         let home = self.path("run/m1");
         fs::create_dir_all(home.join("data/member/snap")).unwrap();
@@ -70,7 +71,7 @@ impl Bench {
     }
 }
 
-/// A real program: a shell, with `mark` after its end, so that builds differ.
+/// Writes a real executable: a copy of the shell with `mark` appended, so that each build differs.
 fn program(path: &Path, mark: &str) -> Sha256 {
     let mut bytes = fs::read(fs::canonicalize("/bin/sh").unwrap()).unwrap();
     bytes.extend_from_slice(mark.as_bytes());
@@ -89,7 +90,7 @@ fn is_root() -> bool {
     fs::metadata("/proc/self").unwrap().uid() == 0
 }
 
-/// Waits for a condition, with a bound.
+/// Waits for a condition, with a timeout.
 async fn until<T>(what: &str, mut look: impl AsyncFnMut() -> Option<T>) -> T {
     let deadline = Instant::now() + Duration::from_secs(20);
     let mut tick = tokio::time::interval(Duration::from_millis(5));
@@ -97,15 +98,15 @@ async fn until<T>(what: &str, mut look: impl AsyncFnMut() -> Option<T>) -> T {
         if let Some(seen) = look().await {
             return seen;
         }
-        assert!(Instant::now() < deadline, "not within 20 s: {what}");
+        assert!(Instant::now() < deadline, "timed out after 20 s waiting until {what}");
         tick.tick().await;
     }
 }
 
 async fn stopped(host: &Host, site: &Site) -> Option<crate::runtime::Exit> {
-    until("the member is gone", async || {
+    until("the member has exited", async || {
         match crate::runtime::is_running(host, site, crate::runtime::Digest::Skip).await.unwrap() {
-            // Who ran it writes down how it ended a moment after it is gone.
+            // The supervisor records the exit status a moment after the process exits.
             MemberNow::Stopped { last_exit, .. } => last_exit.map(Some),
             MemberNow::Running(_) => None,
         }
@@ -113,7 +114,7 @@ async fn stopped(host: &Host, site: &Site) -> Option<crate::runtime::Exit> {
     .await
 }
 
-/// A small file system in memory, gone with this value.
+/// A small in-memory file system that is unmounted on drop.
 struct SmallDisk {
     path: PathBuf,
 }

@@ -1,4 +1,4 @@
-//! Start, stop and look, for plain processes.
+//! Tests starting, stopping and checking plain processes.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -22,13 +22,13 @@ fn running(outcome: StartOutcome) -> Started {
 async fn now(bench: &Bench, site: &Site) -> ProcessNow {
     match is_running(&bench.host, site, Digest::Compute).await.unwrap() {
         MemberNow::Running(now) => now,
-        MemberNow::Stopped { last_exit, .. } => panic!("it does not run: {last_exit:?}"),
+        MemberNow::Stopped { last_exit, .. } => panic!("it is not running: {last_exit:?}"),
     }
 }
 
-/// The stand-in has set its trap when it has said so.
+/// Waits until the stand-in logs that it is serving, which means that its trap is set.
 async fn serving(bench: &Bench) {
-    until("the stand-in serves", async || {
+    until("the stand-in is serving", async || {
         fs::read_to_string(bench.path("run/m1/log")).ok().filter(|log| log.contains("serving"))
     })
     .await;
@@ -80,12 +80,16 @@ async fn what_runs_is_told_by_its_digest_after_the_file_was_replaced() {
 async fn a_death_at_start_comes_with_its_status_and_last_lines() {
     let bench = Bench::new().await;
     let site = bench.stand_in("echo first; printf 'flag provided but not defined: \\033[31m-x\\n'; exit 2");
-    let StartOutcome::Died(death) = start(&bench.host, &site, LONG).await.unwrap() else { panic!("it lives") };
+    let StartOutcome::Died(death) = start(&bench.host, &site, LONG).await.unwrap() else {
+        panic!("it is still running")
+    };
     assert_eq!(death.exit, Some(Exit::Code(2)));
     assert_eq!(death.log, ["first", "flag provided but not defined: \\u{1b}[31m-x"]);
-    // The next death shows its own lines only.
+    // The next crash reports only its own lines.
     fs::write(bench.path("run/m1/args"), "-c\necho second; kill -9 $$\n").unwrap();
-    let StartOutcome::Died(death) = start(&bench.host, &site, LONG).await.unwrap() else { panic!("it lives") };
+    let StartOutcome::Died(death) = start(&bench.host, &site, LONG).await.unwrap() else {
+        panic!("it is still running")
+    };
     assert_eq!((death.exit, death.log), (Some(Exit::Signal(9)), vec!["second".to_owned()]));
     assert_eq!(stopped(&bench.host, &site).await, Some(Exit::Signal(9)));
 }
@@ -99,7 +103,7 @@ async fn one_that_ignores_the_signal_is_reported_and_not_killed() {
     let outcome = stop(&bench.host, &site, Duration::from_millis(100), Room::Whatever).await.unwrap();
     assert!(matches!(outcome, StopOutcome::StillAlive { pid, .. } if pid == started.pid), "{outcome:?}");
     assert_eq!(now(&bench, &site).await.pid, started.pid);
-    // One that was suspended cannot hear it.
+    // A suspended process does not handle the signal.
     let signal =
         |name: &str| std::process::Command::new("kill").args([name, &started.pid.to_string()]).status().unwrap();
     signal("-STOP");
@@ -114,7 +118,7 @@ async fn one_that_ignores_the_signal_is_reported_and_not_killed() {
 async fn a_pid_that_was_used_again_is_never_hit() {
     let bench = Bench::new().await;
     let site = bench.stand_in(SERVES);
-    // This test's own process, with a start time that is not its own, and then with the right one but another program.
+    // Use this test's own pid, first with the wrong start time, and then with the right one but another program.
     let own = std::process::id();
     fs::write(bench.path("run/m1/pid"), format!("{own}\n1\n")).unwrap();
     assert_eq!(
@@ -144,7 +148,7 @@ async fn a_lost_or_garbled_pid_file_does_not_hide_the_process() {
     assert!(matches!(stop(&bench.host, &site, LONG, Room::Whatever).await.unwrap(), StopOutcome::Stopped { .. }));
 }
 
-/// The member's binary, started outside quorate. It ends when this value is dropped.
+/// Starts the member's binary outside quorate. The process is killed on drop.
 fn start_by_hand(site: &Site, argument: &str) -> tokio::process::Child {
     let mut command = tokio::process::Command::new(&site.binary);
     command.args(["-c", "read -r line", argument]).stdin(std::process::Stdio::piped());
@@ -224,7 +228,7 @@ async fn log_lines_since_a_cursor_are_bounded_and_escaped() {
     let next = log_lines_since(&bench.host, &site, &first.cursor, 3).await.unwrap();
     assert_eq!(next.lines.len(), 3);
     assert!(next.lines[2].starts_with("line 4999") && next.lines[2].len() <= 500);
-    // Cut by somebody: all that is there is new.
+    // After the log is truncated, all of its lines are new.
     fs::write(&log, "fresh\n").unwrap();
     assert_eq!(log_lines_since(&bench.host, &site, &next.cursor, 3).await.unwrap().lines, ["fresh"]);
 }
@@ -257,9 +261,9 @@ async fn creates_starts_and_removes_a_member_and_passes_every_word_as_it_is() {
     let templates = Templates::default();
     let site = create(&bench.host, &spec, &templates).await.unwrap();
     assert_eq!(site, bench.site());
-    create(&bench.host, &spec, &templates).await.expect("a second try of the same");
+    create(&bench.host, &spec, &templates).await.expect("a repeated create succeeds");
 
-    // What the stand-in gets: a shell, told to print its arguments and its environment.
+    // The stand-in is a shell that prints its arguments and its environment.
     let args = fs::read_to_string(bench.path("run/m1/args")).unwrap();
     assert_eq!(args.lines().map(str::to_owned).collect::<Vec<_>>(), member_args(&spec).unwrap());
     let script = "env >seen-env; for word; do printf '%s\\n' \"$word\"; done >seen.part; mv seen.part seen; echo serving; trap 'exit 0' TERM; while :; do sleep 0.02; done";
@@ -307,9 +311,11 @@ async fn refuses_to_create_over_what_is_there() {
         assert!(seen, "{file}: {error}");
         fs::remove_dir_all(bench.path("run/m1")).unwrap();
     }
-    // A member whose arguments the program does not know dies at its first start, and says why.
+    // A member with arguments that the program does not know dies at its first start, and logs why.
     let site = create(&bench.host, &spec, &templates).await.unwrap();
-    let StartOutcome::Died(death) = start(&bench.host, &site, LONG).await.unwrap() else { panic!("it lives") };
+    let StartOutcome::Died(death) = start(&bench.host, &site, LONG).await.unwrap() else {
+        panic!("it is still running")
+    };
     assert!(death.exit.is_some_and(|exit| !exit.is_clean()));
     assert!(!death.log.is_empty());
 }
@@ -325,7 +331,7 @@ async fn a_member_on_a_disk_that_is_too_full_to_start_again_is_not_stopped() {
     let started = running(start(&bench.host, &site, NO_WATCH).await.unwrap());
     serving(&bench).await;
     fs::write(disk.path.join("data/member/db"), vec![1; 10 << 20]).unwrap();
-    // 70 MB are free: enough to start, not to copy 10 MB as well.
+    // 70 MB are free, which is enough to start but not to copy 10 MB as well.
     let error = stop(&bench.host, &site, LONG, Room::ForCopy).await.unwrap_err();
     assert!(matches!(error, RuntimeError::Refused { refusal: Refusal::NoSpace, .. }), "{error}");
     assert_eq!(now(&bench, &site).await.pid, started.pid);
@@ -333,7 +339,7 @@ async fn a_member_on_a_disk_that_is_too_full_to_start_again_is_not_stopped() {
     let error = stop(&bench.host, &site, LONG, Room::ForStart).await.unwrap_err();
     assert!(matches!(error, RuntimeError::Refused { refusal: Refusal::NoSpace, .. }), "{error}");
     assert_eq!(now(&bench, &site).await.pid, started.pid);
-    // To put it back, it is stopped whatever there is.
+    // For a rollback, it is stopped regardless of disk space.
     assert!(matches!(stop(&bench.host, &site, LONG, Room::Whatever).await.unwrap(), StopOutcome::Stopped { .. }));
 }
 

@@ -1,4 +1,4 @@
-//! The whole of what is done to one member, with real etcd as a plain process.
+//! Tests all operations on one member, with real etcd as a plain process.
 
 use std::collections::BTreeMap;
 use std::net::{SocketAddr, TcpStream};
@@ -92,12 +92,12 @@ async fn upgrade_one((old_version, old): &(Version, PathBuf), (new_version, new)
     let error = copy_data_dir(&bench.host, &site, &request(old_version), LONG, &|_| {}).await.unwrap_err();
     assert!(
         matches!(error, RuntimeError::Refused { refusal: Refusal::Busy, .. }),
-        "{old_version} holds its data: {error}"
+        "{old_version} locks its data: {error}"
     );
 
     let (old_digest, new_digest) = (digest_of(old), digest_of(new));
     let kept = keep_binary(&bench.host, &site.binary, old_digest, &store, old_version).await.unwrap();
-    assert!(!kept.copied, "it is staged already");
+    assert!(!kept.copied, "it is already staged");
     let swap = Swap::to_staged(&site.binary, &staged, old_digest, new_digest);
     let prepared = prepare_swap(&bench.host, &swap, None).await.unwrap();
 
@@ -141,14 +141,14 @@ async fn begin(bench: &Bench, site: &Site, client: u16) {
     let outcome = start(&bench.host, site, Duration::ZERO).await.unwrap();
     assert!(matches!(outcome, StartOutcome::Running(_)), "{outcome:?}");
     reachable(client).await;
-    // Some versions listen before they make their data.
+    // Some versions listen before they create their data.
     let wal = Path::new(&site.data_dir).join("member/wal");
-    until("etcd has its data", async || std::fs::read_dir(&wal).ok()?.flatten().next()).await;
+    until("etcd has created its data", async || std::fs::read_dir(&wal).ok()?.flatten().next()).await;
 }
 
 async fn reachable(client: u16) {
     let address = SocketAddr::from(([127, 0, 0, 1], client));
-    until("etcd listens", async || TcpStream::connect_timeout(&address, Duration::from_secs(1)).ok()).await;
+    until("etcd is listening", async || TcpStream::connect_timeout(&address, Duration::from_secs(1)).ok()).await;
 }
 
 async fn end(bench: &Bench, site: &Site) {
@@ -158,7 +158,7 @@ async fn end(bench: &Bench, site: &Site) {
 
 async fn assert_runs(bench: &Bench, site: &Site, local: &Path) {
     let MemberNow::Running(now) = is_running(&bench.host, site, Digest::Compute).await.unwrap() else {
-        panic!("it does not run")
+        panic!("it is not running")
     };
     assert_eq!(now.exe_sha256, Some(digest_of(local)));
     assert!(!now.exe_replaced);

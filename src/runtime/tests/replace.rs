@@ -1,4 +1,4 @@
-//! Other data in the place of a member's.
+//! Tests replacing a member's data.
 
 use std::fs;
 use std::os::unix::fs::symlink;
@@ -13,7 +13,7 @@ const DEADLINE: Duration = Duration::from_secs(60);
 const ID: &str = "01J-run_2";
 const NOTE: &str = r#"{"format":1,"id":"01J-run_2"}"#;
 
-/// A member with data, and a rollback point beside it.
+/// A member with data, and a rollback point next to it.
 struct Member {
     bench: Bench,
     data: String,
@@ -94,16 +94,16 @@ async fn the_old_data_takes_the_place_and_the_new_is_kept() {
     let member = Member::new().await;
     assert!(member.lay().await.unwrap().copied);
     assert_eq!((member.db("").as_str(), member.db(".quorate-in-01J-run_2").as_str()), ("new", "old"));
-    assert!(!member.lay().await.unwrap().copied, "it lies ready already");
+    assert!(!member.lay().await.unwrap().copied, "it is already staged");
     member.mark().await;
     assert_eq!(read(&format!("{}.quorate-replacing", member.data)), format!("{NOTE}\n"));
     let replaced = member.replace().await.unwrap();
     assert!(replaced.replaced);
     assert_eq!(replaced.aside, format!("{}.quorate-replaced-01J-run_2", member.data));
     assert_eq!((member.db("").as_str(), member.db(".quorate-replaced-01J-run_2").as_str()), ("old", "new"));
-    assert_eq!(read(&format!("{}/member/snap/db", member.point)), "old", "the point stays as it is");
-    assert!(!member.replace().await.unwrap().replaced, "it is done already");
-    // A look at the copy once more: it is in place and was not run on.
+    assert_eq!(read(&format!("{}/member/snap/db", member.point)), "old", "the rollback point is unchanged");
+    assert!(!member.replace().await.unwrap().replaced, "it is already replaced");
+    // Staging again finds that the copy is in place and has not been run on.
     assert!(!member.lay().await.unwrap().copied);
     unmark_replacement(&member.bench.host, member.to()).await.unwrap();
     unmark_replacement(&member.bench.host, member.to()).await.unwrap();
@@ -155,7 +155,7 @@ async fn a_wal_directory_of_its_own_goes_along() {
     member.lay().await.unwrap();
     assert_eq!(read(&format!("{wal}.quorate-in-01J-run_2/0.wal")), "old");
     member.mark().await;
-    // Cut off when the WAL was replaced and the data was not.
+    // Simulate an interruption after the WAL was replaced but before the data was.
     fs::rename(&wal, format!("{wal}.quorate-replaced-01J-run_2")).unwrap();
     fs::rename(format!("{wal}.quorate-in-01J-run_2"), &wal).unwrap();
     assert!(member.replace().await.unwrap().replaced);
@@ -212,9 +212,9 @@ async fn where_a_disk_is_mounted_what_is_in_it_is_replaced() {
 #[tokio::test]
 async fn what_is_not_right_is_refused_before_anything_is_moved() {
     let member = Member::new().await;
-    assert_eq!(refusal(member.replace().await), Refusal::NotPrepared, "no note");
+    assert_eq!(refusal(member.replace().await), Refusal::NotPrepared, "no marker file");
     member.mark().await;
-    assert_eq!(refusal(member.replace().await), Refusal::NotPrepared, "nothing lies ready");
+    assert_eq!(refusal(member.replace().await), Refusal::NotPrepared, "nothing is staged");
     fs::remove_file(format!("{}.quorate-replacing", member.data)).unwrap();
     member.lay().await.unwrap();
     member.mark().await;
@@ -248,7 +248,7 @@ async fn what_is_not_right_is_refused_before_anything_is_moved() {
     assert!(matches!(mark_replacement(&bare.bench.host, bare.to(), &long).await, Err(RuntimeError::Value { .. })));
 }
 
-/// A member that is started without its log begins a cluster of its own, and takes others into it.
+/// A member that is started without its WAL bootstraps a new cluster, and pulls other members into it.
 #[tokio::test]
 async fn a_point_that_lacks_its_log_is_refused_before_anything_is_moved() {
     let member = Member::new().await.with_wal();
@@ -261,7 +261,7 @@ async fn a_point_that_lacks_its_log_is_refused_before_anything_is_moved() {
     assert!(member.lay().await.unwrap().copied);
 }
 
-/// The time and size of a file say nothing of a disk that has forgotten a part of it.
+/// A file's mtime and size do not reveal disk corruption.
 #[tokio::test]
 async fn a_point_that_its_disk_has_changed_is_refused_before_anything_is_moved() {
     let member = Member::new().await.with_wal();
@@ -289,7 +289,7 @@ async fn copies_of_runs_that_never_began_make_room() {
     let left = format!("{}.quorate-in-another-run", member.data);
     write(&format!("{left}/member/snap/db"), "old");
     write(&format!("{}.part.quorate-in-01J-run_2/member/snap/db", member.data), "half");
-    // While a replacement is under way, nothing of it is thrown away.
+    // Nothing is discarded while a replacement is in progress.
     member.mark().await;
     member.lay().await.unwrap();
     assert!(Path::new(&left).exists());
@@ -305,7 +305,7 @@ async fn what_a_member_has_is_set_aside_and_an_empty_place_of_the_same_owner_tak
     let host = &member.bench.host;
     let before = look_at_data(host, member.to(), ID).await.unwrap();
     assert!(before.holds_data && before.has_database && !before.set_aside);
-    // Without the note nobody would know whose the empty place is.
+    // Without the marker file, nothing would explain the empty directory.
     assert!(set_data_aside(host, member.to(), ID).await.unwrap_err().to_string().contains("note"));
     mark_replacement(host, member.to(), NOTE).await.unwrap();
     let mode = |path: &str| std::os::unix::fs::MetadataExt::mode(&fs::metadata(path).unwrap());
@@ -314,7 +314,7 @@ async fn what_a_member_has_is_set_aside_and_an_empty_place_of_the_same_owner_tak
     assert_eq!(aside, format!("{}.quorate-replaced-{ID}", member.data));
     assert_eq!(read(&format!("{aside}/member/snap/db")), "new");
     assert_eq!((fs::read_dir(&member.data).unwrap().count(), mode(&member.data) & 0o777), (0, 0o700));
-    // Once more: nothing is there, and nothing is done.
+    // A second call finds no data and does nothing.
     assert_eq!(set_data_aside(host, member.to(), ID).await.unwrap(), None);
     let after = look_at_data(host, member.to(), ID).await.unwrap();
     assert!(!after.holds_data && !after.has_database && after.set_aside);

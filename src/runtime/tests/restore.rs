@@ -1,4 +1,4 @@
-//! A backup restored beside a member's data directory, with a stand-in for the tool.
+//! Tests restoring a backup next to a member's data directory, with a stand-in for the restore tool.
 
 use std::fs;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
@@ -10,7 +10,7 @@ use crate::units::{Bytes, MemberName};
 
 const ID: &str = "20261121T120000Z-0a1b2c3d";
 
-/// Makes what `snapshot restore` makes; it writes down what it was told.
+/// Creates the same layout as `snapshot restore`, and records its arguments.
 const TOOL: &str = r#"#!/bin/sh
 [ "$1 $2 $4" = "snapshot restore --data-dir" ] || exit 1
 [ "$ETCDCTL_API" = 3 ] || exit 1
@@ -74,7 +74,7 @@ async fn a_snapshot_is_restored_beside_the_data_with_its_owner_and_mode() {
         std::os::unix::fs::chown(&wanted.site.data_dir, Some(4321), Some(4322)).unwrap();
     }
     fs::write(Path::new(&wanted.site.data_dir).join("etcd.yml"), "name: m1").unwrap();
-    // Of an earlier run that was killed: no note speaks of them.
+    // These were left by an earlier run that was killed, and no marker file refers to them.
     fs::create_dir(wanted.below(".quorate-restoring-old")).unwrap();
     fs::create_dir(wanted.below(".quorate-in-old")).unwrap();
     let laid = restore_beside(&bench.host, &wanted.site, &wanted.snapshot(), &|_| {}).await.unwrap();

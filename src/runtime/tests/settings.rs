@@ -1,4 +1,4 @@
-//! Files that set options: ready beside the old ones, in place by one rename, kept, and back, wherever it was cut off.
+//! Tests staging, installing, saving and restoring settings files, including after an interruption.
 
 use std::fs;
 use std::os::unix::fs::{PermissionsExt as _, symlink};
@@ -21,7 +21,7 @@ fn keep(bench: &Bench) -> KeepSettings {
     KeepSettings { path: bench.text("store/3.4.23/settings.m1.0123"), note: "{\"a\": \"it's $HOME\"}".to_owned() }
 }
 
-/// A file of these lines, which nobody else may read.
+/// Writes a file with this text that other users cannot read.
 fn file(bench: &Bench, text: &str) -> String {
     let path = bench.text("args");
     fs::write(&path, text).unwrap();
@@ -43,7 +43,7 @@ async fn the_new_file_takes_the_place_of_the_old_one_which_is_kept_with_its_mode
     let path = file(&bench, OLD);
     let (edit, keep) = (edit(&path, OLD, NEW), keep(&bench));
     assert_eq!(ready_settings(&bench.host, &edit, &keep).await.unwrap(), SettingsState::Ready);
-    assert_eq!(read(&path), OLD, "while it runs nothing changes");
+    assert_eq!(read(&path), OLD, "staging does not change the file");
     assert_eq!(place_settings(&bench.host, &edit, &keep).await.unwrap(), SettingsState::Changed);
     assert_eq!(read(&path), NEW);
     assert_eq!(read(&keep.path), OLD);
@@ -64,7 +64,7 @@ async fn what_a_controller_that_died_has_left_is_gone_on_from() {
     let bench = Bench::new().await;
     let path = file(&bench, OLD);
     let (edit, keep) = (edit(&path, OLD, NEW), keep(&bench));
-    // Nothing was made ready; or half of it was.
+    // Nothing was staged, or only part of the file was.
     for half in [None, Some("--name=m1\n--lo")] {
         fs::write(&path, OLD).unwrap();
         if let Some(half) = half {
@@ -74,7 +74,7 @@ async fn what_a_controller_that_died_has_left_is_gone_on_from() {
         assert_eq!(read(&path), NEW);
         nothing_beside(&bench);
     }
-    // It was put in place, and the file that lay ready was left.
+    // The file was installed, but the staged copy was left behind.
     fs::write(bench.path(".args.quorate-new"), NEW).unwrap();
     assert_eq!(place_settings(&bench.host, &edit, &keep).await.unwrap(), SettingsState::Already);
     nothing_beside(&bench);
@@ -93,7 +93,7 @@ async fn a_file_that_somebody_has_changed_stays() {
         assert!(matches!(tried, Err(RuntimeError::Refused { refusal: Refusal::Digest, .. })), "{tried:?}");
     }
     assert_eq!(read(&path), "--name=m1\n--debug=false\n");
-    assert!(!bench.path("store").exists(), "nothing was kept of it");
+    assert!(!bench.path("store").exists(), "nothing was saved");
     fs::remove_file(&path).unwrap();
     let tried = place_settings(&bench.host, &edit, &keep(&bench)).await;
     assert!(matches!(tried, Err(RuntimeError::Refused { refusal: Refusal::Missing, .. })), "{tried:?}");
@@ -133,7 +133,7 @@ async fn putting_back_needs_no_room_on_the_disk() {
 
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(24))]
-    /// Lines as the shell reads and writes them are those that the plan was made from: with and without a last line break.
+    /// The shell produces exactly the planned lines, with and without a trailing newline.
     #[test]
     fn a_host_makes_of_a_file_what_the_plan_says(
         old in proptest::collection::vec("[ab\\\\ \t\r'\"$%*-]{0,3}", 0..9),

@@ -1,4 +1,4 @@
-//! Staging, and the new binary's own flag parser.
+//! Tests staging and the preflight check.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
@@ -31,7 +31,7 @@ async fn a_release_is_staged_once_and_its_digests_are_checked() {
     assert_eq!(paths, [bench.text("store/3.2.32/etcd"), bench.text("store/3.2.32/etcdctl")]);
     assert!(sent.lock().unwrap().contains(&"etcdctl".to_owned()));
     assert_eq!(fs::metadata(paths[0]).unwrap().permissions().mode() & 0o7777, 0o755);
-    // Again: it is there, nothing is sent, and nothing is said to be.
+    // The second time, the files exist, so nothing is sent and no progress is reported.
     sent.lock().unwrap().clear();
     let again = stage(&bench.host, &bench.text("store"), &NEW, &programs, &progress).await.unwrap();
     assert!(again.iter().all(|one| one.sent == Sent::AlreadyThere), "{again:?}");
@@ -101,7 +101,7 @@ async fn what_the_new_binary_refuses_or_cannot_do_is_told_apart() {
     let changed = Preflight { sha256: Some(Sha256::of(b"what was kept")), ..try_out(&bench, leaves_a_mark, &[]) };
     let error = preflight(&bench.host, &changed).await.unwrap_err();
     assert!(matches!(error, RuntimeError::Refused { refusal: Refusal::Digest, .. }), "{error}");
-    assert!(!bench.path("new/ran").exists(), "it was run");
+    assert!(!bench.path("new/ran").exists(), "the binary must not have been run");
     let as_kept = Preflight { sha256: Some(digest_of(changed.binary.as_ref())), ..changed };
     assert!(matches!(preflight(&bench.host, &as_kept).await, Ok(PreflightOutcome::Accepted { .. })));
     assert!(bench.path("new/ran").exists());

@@ -1,5 +1,5 @@
-//! Members that systemd runs, on a booted host: `QUORATE_TEST_LAB` names the folder of a lab (tests/lab/up 1), and the test
-//! runs in that lab's network. Host h1 gets and loses units of its own.
+//! Tests members that systemd runs, on a booted host. `QUORATE_TEST_LAB` names the directory of a lab (tests/lab/up 1),
+//! and the tests run in that lab's network. They create and remove their own units on host h1.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -42,7 +42,7 @@ impl Lab {
         Self { host, _sockets: sockets }
     }
 
-    /// Runs a shell line on the host as root, for the world around the member.
+    /// Runs a shell command on the host as root, to set up or inspect the member's environment.
     async fn sh(&self, line: &str) -> String {
         let output = self.host.run(&Command::new("sh", &["-c", line])).await.unwrap();
         String::from_utf8(output.stdout).unwrap()
@@ -56,7 +56,7 @@ impl Lab {
         self.sh(&line).await;
     }
 
-    /// A unit of somebody else's: a shell under the name `etcd`, and lines of `[Service]`.
+    /// Installs a unit that quorate does not manage, with a shell named `etcd` and the given `[Service]` lines.
     async fn unit(&self, unit: &str, service: &[&str]) -> Site {
         self.clear(unit, &format!("/srv/{unit}")).await;
         self.sh(&format!("mkdir -p /srv/{unit}/member /opt/{unit}; cp /bin/sh /opt/{unit}/etcd")).await;
@@ -79,7 +79,7 @@ impl Lab {
 fn died(outcome: StartOutcome) -> Death {
     match outcome {
         StartOutcome::Died(death) => death,
-        StartOutcome::Running(started) => panic!("it runs: {started:?}"),
+        StartOutcome::Running(started) => panic!("it is still running: {started:?}"),
     }
 }
 
@@ -144,14 +144,14 @@ async fn a_member_is_made_upgraded_and_taken_back_under_systemd() {
     };
     let templates = Templates::default();
     let site = create(host, &spec, &templates).await.unwrap();
-    create(host, &spec, &templates).await.expect("a second try of the same");
+    create(host, &spec, &templates).await.expect("a repeated create succeeds");
     assert_eq!(lab.sh("stat -c '%U %a' /var/lib/quorate-real").await, "quorate-real 700\n");
 
     let cursor = log_cursor(host, &site).await.unwrap();
     let started = running(start(host, &site, LONG).await.unwrap());
     assert!(started.ready, "{started:?}");
     assert_eq!(started.unit.as_ref().unwrap().file_state, "enabled");
-    // What systemd made of the quoted words is what was meant.
+    // systemd must parse the quoted arguments back to the original ones.
     let seen = lab.sh(&format!("tr '\\0' '\\n' </proc/{}/cmdline", started.pid)).await;
     assert_eq!(seen.lines().skip(1).map(str::to_owned).collect::<Vec<_>>(), member_args(&spec).unwrap());
     let log = log_lines_since(host, &site, &cursor, 200).await.unwrap();
@@ -289,7 +289,7 @@ async fn masked_and_unknown_units_are_refused_and_a_crash_is_named() {
     assert_eq!(refusal(&site).await, Refusal::Missing);
 }
 
-/// The drop-in of a unit that belongs to a package: made with its folder, and gone without a trace.
+/// A drop-in for a packaged unit is created with its directory, and removed without a trace.
 #[tokio::test]
 #[ignore = "needs etcd and a lab"]
 async fn a_drop_in_of_ours_comes_and_goes() {
@@ -302,7 +302,7 @@ async fn a_drop_in_of_ours_comes_and_goes() {
     let edit = FileEdit::of(&nothing, new).unwrap();
     let keep = KeepSettings { path: "/opt/quorate-drop/settings.m1.0".to_owned(), note: "{}".to_owned() };
     assert_eq!(ready_settings(host, &edit, &keep).await.unwrap(), SettingsState::Ready);
-    assert_eq!(lab.sh(&format!("ls {folder}")).await, "", "while it runs nothing changes");
+    assert_eq!(lab.sh(&format!("ls {folder}")).await, "", "staging installs nothing");
     for state in [SettingsState::Changed, SettingsState::Already] {
         assert_eq!(place_settings(host, &edit, &keep).await.unwrap(), state);
         assert_eq!(lab.sh(&format!("cat {path}")).await, new);
@@ -313,7 +313,7 @@ async fn a_drop_in_of_ours_comes_and_goes() {
         assert_eq!(put_settings_back(host, &back, &keep.path).await.unwrap(), state);
         assert_eq!(lab.sh(&format!("ls -d {folder} || echo gone")).await, "gone\n");
     }
-    // Beside somebody's own.
+    // The same again, next to a user's own drop-in.
     lab.sh(&format!("mkdir {folder}; echo '[Service]' >{folder}/limits.conf")).await;
     place_settings(host, &edit, &keep).await.unwrap();
     put_settings_back(host, &back, &keep.path).await.unwrap();

@@ -8,7 +8,8 @@ use crate::session::Session;
 use crate::session::records::changing_runs;
 
 impl Session {
-    /// Cut off: nothing that was done to the cluster has succeeded yet, its creation was tried, and nobody has seen it serve since.
+    /// Returns how far the cluster's creation got. It counts as interrupted if it was attempted, no run has succeeded,
+    /// and the cluster has never been seen serving.
     pub(in crate::session) fn creation(&self) -> Creation {
         if self.state.has_served(&self.cluster.name) {
             return Creation::Done;
@@ -23,7 +24,7 @@ impl Session {
             let lines = &run.journal.lines;
             match (&run.plan, lines.last().map(|line| &line.entry)) {
                 (_, Some(Entry::RunEnded { ending: Ending::Succeeded })) => return Creation::Done,
-                // It had not begun.
+                // The run never started.
                 (Err(_), None) => {}
                 (Err(_), Some(_)) => known = Creation::NotReadable,
                 (Ok(plan), _) if matches!(plan.kind, Kind::Create | Kind::Restore) => {
@@ -43,10 +44,10 @@ impl Session {
         known
     }
 
-    /// A cluster exists from the moment at which a member knows a leader: from then on it may hold what was acknowledged, and no
-    /// member of it is started empty, and no new one put in its place.
+    /// Records that the cluster exists, as soon as a member knows a leader. From then on it may hold acknowledged
+    /// writes, so no member may be started empty and no new cluster may replace it.
     pub(in crate::session) fn remember_that_it_serves(&self, inventory: &Inventory) {
-        // Somebody else's etcd may answer where a member is to be.
+        // An unrelated etcd may be responding at the member's address.
         let is_there = |member: &MemberView| member.host.known().is_some_and(|host| host.member.is_some());
         let serves =
             |member: &MemberView| is_there(member) && member.etcd.known().is_some_and(|etcd| etcd.leader.is_some());
@@ -54,13 +55,13 @@ impl Session {
             return;
         }
         if let Err(error) = self.state.mark_served(&self.cluster.name) {
-            // Who only looks may do so where nothing can be written.
-            tracing::debug!(%error, "that the cluster serves is not remembered");
+            // Read-only commands must work without a writable state.
+            tracing::debug!(%error, "cannot record that the cluster has served");
         }
     }
 }
 
-/// Whether the gates after the start of all members held: they served.
+/// Returns whether the gates after starting all members passed, which means that they were serving.
 fn has_started_all(plan: &Plan, lines: &[Line]) -> bool {
     let starts: Vec<_> = plan.steps().filter(|step| matches!(step.action, Action::StartTogether { .. })).collect();
     lines.iter().any(|line| match &line.entry {
@@ -69,7 +70,7 @@ fn has_started_all(plan: &Plan, lines: &[Line]) -> bool {
     })
 }
 
-/// Whether members were told to start, and not all of them were seen to end at once.
+/// Returns whether the members were started, and not all of them were seen to exit immediately.
 fn may_have_served(plan: &Plan, lines: &[Line]) -> bool {
     let all_ended = |entry: &Entry| match entry {
         Entry::Outcome { effect: Effect::StartTogether, result, .. } => {

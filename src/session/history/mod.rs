@@ -1,4 +1,4 @@
-//! What stored runs tell the planner.
+//! Facts that the planner needs from stored runs.
 
 mod creation;
 mod last_run;

@@ -92,7 +92,7 @@ fn what_cannot_be_read_may_tell_that_the_cluster_has_served() {
     assert_eq!(runs.session().creation(), Creation::NotReadable);
     runs.run("20260102T000000Z-a", &create, None);
     assert_eq!(runs.session().creation(), Creation::NotReadable);
-    // Of another cluster it says nothing.
+    // An unreadable run does not affect another cluster.
     let other = Plan { cluster: "other".parse().unwrap(), ..runs.plan.clone() };
     assert_eq!(
         Session::of_saved(&Plan {
@@ -155,7 +155,7 @@ fn a_creation_whose_members_have_served_together_is_not_cut_off() {
     let (id, cluster) = ("20260102T000000Z-a".to_owned(), create.cluster.to_string());
     let (who, controller, plan) = (String::new(), String::new(), Sha256([0; 32]));
     journal.append(Entry::RunStarted { run: id, cluster, plan, who, controller, pid: 1 }).unwrap();
-    // Told to start, they may have served, unless all were seen to end.
+    // Started members may have served, unless all were seen to exit.
     let effect = Effect::StartTogether;
     journal.append(Entry::Intent { step: starts, effect: effect.clone() }).unwrap();
     assert_eq!(runs.session().creation(), Creation::Started);
@@ -179,7 +179,7 @@ fn runs_of_other_clusters_and_backups_lie_between_and_do_not_count() {
     runs.run("20260102T000000Z-a", &other, Some(Ending::Succeeded));
     runs.run("20260103T000000Z-a", &backup, Some(Ending::Succeeded));
     assert!(runs.session().held().is_some());
-    // What a newer run did is not known: nothing older speaks for it.
+    // The newer run is unreadable, so the older one no longer counts.
     std::fs::write(runs.dir.path().join("runs/20260103T000000Z-a/plan.json"), "{").unwrap();
     assert!(runs.session().held().is_none());
 }

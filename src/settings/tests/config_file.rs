@@ -1,4 +1,4 @@
-//! etcd's config file.
+//! Tests rewriting etcd's config file.
 
 use super::*;
 
@@ -7,7 +7,7 @@ fn a_config_file_in_json_stays_json() {
     let before = "{\n  \"name\": \"m1\",\n  \"debug\": true,\n  \"data-dir\": \"/d\"\n}\n";
     let done = from_to(&config(before), "3.4.23", "3.5.33");
     assert_eq!(text(&done, SettingsKind::ConfigFile), before.replace("\"debug\": true", "\"log-level\": \"debug\""));
-    // A line less, or more, is another matter.
+    // Removing or adding a line would break the JSON, so the file is left unchanged.
     let before = before.replace("\"debug\": true,\n  \"data-dir\": \"/d\"", "\"log-package-levels\": \"a=DEBUG\"");
     let done = from_to(&config(&before), "3.4.23", "3.5.33");
     assert_eq!(text(&done, SettingsKind::ConfigFile), before);
@@ -42,7 +42,7 @@ fn a_config_file_keeps_its_comments_order_and_quotes() {
     );
 }
 
-/// As etcd's own sample has them: entries without a value.
+/// etcd's own sample config has entries without a value.
 #[test]
 fn an_entry_without_a_value_keeps_no_other_from_its_change() {
     for line_end in ["\n", "\r\n"] {
@@ -86,7 +86,7 @@ fn a_list_stays_a_list() {
 fn a_config_file_in_one_line_is_left_to_a_person() {
     let done = from_to(&config("{\"name\": \"m1\", \"enable-v2\": true}\n"), "3.5.33", "3.6.14");
     assert_eq!(done.change, None);
-    assert!(why(&done)[0].contains("in a way that quorate does not edit"), "{:?}", done.unfit);
+    assert!(why(&done)[0].contains("syntax that quorate does not edit"), "{:?}", done.unfit);
 }
 
 fn declaring(before: &MemberFacts, (name, value): (&str, &str), at: &str) -> Rewrite {

@@ -12,7 +12,7 @@ fn service(start: &str) -> String {
     format!("[Service]\nExecStart={start}\nRestart=always\n")
 }
 
-/// A member with an environment file, whose unit at `path` has this `ExecStart`.
+/// Returns a member with an environment file, whose unit at `path` has this `ExecStart`.
 fn started_by(path: &str, start: &str, args: &[&str], environment: &str) -> MemberFacts {
     let mut member = by_environment(args, environment);
     member.files[0] = file(path, SettingsKind::Unit, &service(start));
@@ -34,7 +34,7 @@ fn rewritten(member: &MemberFacts, (runs, to): (&str, &str), declared: &[(&str, 
     done.after.clone()
 }
 
-/// Empty for a file that does not exist.
+/// Returns the file's text, which is empty if the file does not exist.
 fn text_of<'a>(member: &'a MemberFacts, path: &str) -> &'a str {
     member.files.iter().find(|file| file.path == path).map_or("", |file| &file.text)
 }

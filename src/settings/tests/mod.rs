@@ -1,4 +1,4 @@
-//! From files to files: what is edited says exactly what it should, and nothing else of the file changes.
+//! Tests that edited files have exactly the intended options, and that nothing else in them changes.
 
 mod config_file;
 mod layouts;
@@ -28,7 +28,7 @@ fn file(path: &str, kind: SettingsKind, text: &str) -> SettingsFile {
     SettingsFile { path: path.to_owned(), kind, text: text.to_owned() }
 }
 
-/// As `observe` makes them of these files and arguments.
+/// Returns the facts that `observe` would derive from these files and arguments.
 fn facts(args: &[&str], environment: &[(&str, &str)], files: Vec<SettingsFile>) -> MemberFacts {
     let sources = Sources {
         args: args.iter().map(|&arg| arg.to_owned()).collect(),
@@ -64,7 +64,7 @@ fn from_to(facts: &MemberFacts, runs: &str, to: &str) -> Rewrite {
     rewrite(facts, (Some(&version(runs)), &version(to)), &Wanted::default(), &KNOWLEDGE)
 }
 
-/// The text of the one file of this kind after it.
+/// Returns the rewritten text of the only file of this kind.
 fn text(rewrite: &Rewrite, kind: SettingsKind) -> &str {
     &rewrite.after.files.iter().find(|file| file.kind == kind).unwrap().text
 }
@@ -131,14 +131,14 @@ fn an_option_that_guards_keeps_guarding() {
 #[test]
 fn two_that_do_not_agree_are_left_to_a_person() {
     let done = from_to(&process("--debug\n--log-level=warn\n"), "3.4.23", "3.5.33");
-    assert_eq!(why(&done), ["log-level is set to \"warn\" beside it"]);
+    assert_eq!(why(&done), ["log-level is also set, to \"warn\""]);
     assert_eq!(done.change, None);
     let done = from_to(
         &process("--experimental-initial-corrupt-check\n--feature-gates=InitialCorruptCheck=false\n"),
         "3.6.14",
         "3.7.1",
     );
-    assert_eq!(why(&done), ["feature-gates says InitialCorruptCheck=false already"]);
+    assert_eq!(why(&done), ["feature-gates already sets InitialCorruptCheck=false"]);
     let in_both = facts(
         &["--debug"],
         &[("ETCD_LOG_LEVEL", "info")],
@@ -146,7 +146,7 @@ fn two_that_do_not_agree_are_left_to_a_person() {
     );
     assert_eq!(
         why(&from_to(&in_both, "3.4.23", "3.5.33")),
-        ["log-level, which takes its place, is set in the environment already"]
+        ["its replacement log-level is already set in the environment"]
     );
 }
 
@@ -174,7 +174,7 @@ fn declared_gates_stand_beside_those_that_took_the_place_of_options() {
     let done = to("--name=m1\n--experimental-initial-corrupt-check=true\n", "3.6.14");
     let after = "--name=m1\n--feature-gates=LeaseCheckpoint=true,InitialCorruptCheck=true\n";
     assert_eq!(text(&done, SettingsKind::Arguments), after);
-    // Then nothing is left to do.
+    // A second rewrite changes nothing.
     assert_eq!(to(after, "3.7.1").change, None);
     let done = to("--name=m1\n--feature-gates=InitialCorruptCheck=true\n", "3.7.1");
     assert_eq!(
@@ -200,7 +200,7 @@ fn declared_by_its_older_name_an_option_is_what_has_taken_its_place() {
     assert_eq!(live(&process(gate), "experimental-initial-corrupt-check", &KNOWLEDGE), Some("true"));
 }
 
-/// 3.4 knows both, and ends where it is given both.
+/// 3.4 knows both names, and exits if both are set.
 #[test]
 fn where_log_goes_is_declared_by_either_name() {
     let to = |text: &str, declared: &str, to: &str| {
@@ -232,7 +232,7 @@ fn an_option_that_has_to_be_there_is_set_where_it_counts() {
     let packages = file("/lib/systemd/system/etcd.service", SettingsKind::Unit, "[Service]\nExecStart=/usr/bin/etcd\n");
     let done = with(&facts(&[], &[("ETCD_NAME", "m1")], vec![packages]));
     assert!(done.after.files[1].text.ends_with("\nExecStart=/usr/bin/etcd --enable-v2=true\n"), "{:?}", done.after);
-    // What somebody has said is theirs.
+    // An explicit value is kept.
     assert_eq!(with(&process("--enable-v2=false\n")).change, None);
 }
 
@@ -260,16 +260,17 @@ fn a_declared_option_gets_its_value_where_it_is_set() {
     let done = with(&by_variable(before));
     assert_eq!(text(&done, SettingsKind::Environment), before.replace("\"100\"", "5000"));
     assert_eq!(done.after.option("snapshot-count").unwrap().value, "5000");
-    // With them all is as it should be.
+    // A second rewrite changes nothing.
     assert_eq!(with(&done.after).change, None);
-    // What another option becomes is that option.
+    // The replacement of another option counts as that option.
     let newer =
         |facts: &MemberFacts| rewrite(facts, (Some(&version("3.4.45")), &version("3.5.33")), &wanted, &KNOWLEDGE);
     let done = newer(&process("--debug\n--snapshot-count=5000\n"));
     assert_eq!(text(&done, SettingsKind::Arguments), "--log-level=debug\n--snapshot-count=5000\n");
 }
 
-/// 3.4 exits on it, even where both say the same; until then the argument hid the variable.
+/// 3.4 exits if an option is set twice, even to the same value. In earlier versions, the argument overrides the
+/// variable.
 #[test]
 fn an_option_that_is_set_twice_stays_where_it_counts() {
     let text = "# ours\nETCD_NAME=m1\nETCD_SNAPSHOT_COUNT=\"5000\"\n";
@@ -281,7 +282,7 @@ fn an_option_that_is_set_twice_stays_where_it_counts() {
     assert!(from_to(&member, "3.2.32", "3.3.27").change.is_none());
 }
 
-/// A unit of /etc that sets these variables itself.
+/// A member whose unit in /etc sets these variables itself.
 fn by_unit(environment: &[(&str, &str)], text: &str) -> MemberFacts {
     facts(&[], environment, vec![file("/etc/systemd/system/etcd.service", SettingsKind::Unit, text)])
 }
@@ -289,7 +290,7 @@ fn by_unit(environment: &[(&str, &str)], text: &str) -> MemberFacts {
 const UNIT: &str = "[Unit]\nDescription=etcd\n\n[Service]\nType=notify\nExecStart=-/usr/bin/etcd --name %H \\\n  --enable-v2=true \\\n  # why not\n  \
                     \"--listen-client-urls=http://0.0.0.0:2379\" --proxy off \\\n\t--experimental-corrupt-check-time=${EVERY} $MORE\n\n[Install]\nWantedBy=multi-user.target\n";
 
-/// Each option that some version takes away or takes for nothing, with what stands instead.
+/// Returns each option that some version removes and that has a known replacement, with the versions before and after.
 fn removed_somewhere() -> Vec<(&'static str, Version, Version)> {
     let minors = KNOWLEDGE.minors();
     let pairs = minors.windows(2).filter_map(|pair| Some((KNOWLEDGE.latest(pair[0])?, KNOWLEDGE.latest(pair[1])?)));
@@ -328,7 +329,8 @@ fn every_option_that_some_version_takes_away_is_rewritten() {
 }
 
 prop_compose! {
-    /// Options in any order, some of them gone in the newer version, each on a line of a config file or command line.
+    /// Options in any order, some of them removed in the newer version, each on one line of a config file or command
+    /// line.
     fn some_options()(
         picked in proptest::collection::vec((0usize..64, "[a-z0-9]{1,4}", any::<bool>()), 1..7)
     ) -> (Version, Version, Vec<(String, String, bool)>) {
@@ -378,9 +380,9 @@ proptest! {
             let done = from_to(&before, &from.to_string(), &to.to_string());
             let left: Vec<String> = done.unfit.iter().map(|unfit| unfit.option.clone()).collect();
             for name in absent(&done.after.options, &to) {
-                prop_assert!(left.contains(&name), "{} is still there: {:?}", name, done);
+                prop_assert!(left.contains(&name), "{} is still set: {:?}", name, done);
             }
-            // What was there beside is there still, in its order.
+            // The other options are preserved, in their order.
             let stays = |facts: &MemberFacts| -> Vec<(String, String)> {
                 let others = facts.options.iter().filter(|option| options.iter().any(|(name, _, _)| *name == option.name));
                 let known = others.filter(|option| !matches!(KNOWLEDGE.flag_state(&option.name, &to), FlagState::Absent { .. }));
@@ -439,7 +441,7 @@ fn a_declared_option_takes_the_place_of_its_older_name() {
         assert_eq!(after("corrupt-check-time").as_deref(), Some("10m"), "{release}");
         assert_eq!(after("experimental-corrupt-check-time"), None, "{release}");
     }
-    // Of the gates the ones that are declared; what was set by an option stays set.
+    // The declared gates are added, and the gate that replaces an option stays set.
     let text = to(&process(old), "3.7.1");
     assert!(
         text.after.option("feature-gates").unwrap().value.contains("LeaseCheckpoint=true"),

@@ -1,4 +1,4 @@
-//! Keys and types of the config file are those of the programs themselves.
+//! Checks the known config file keys and types against real etcd binaries.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -11,10 +11,10 @@ use crate::knowledge::{ConfigRuleKind, Flag, FlagKind};
 use crate::plan::testing::{KNOWLEDGE, version};
 use crate::settings::config_file::with_another;
 
-/// A server that has read its file ends at this, before it listens anywhere.
+/// Makes etcd exit after it has read its config file and before it listens.
 const NO_DATA: &str = "data-dir: /dev/null/none\n";
 
-/// What it says to a config file.
+/// Returns etcd's output for a config file.
 fn said_to(etcd: &Path, text: &str) -> String {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, text).unwrap();
@@ -23,12 +23,12 @@ fn said_to(etcd: &Path, text: &str) -> String {
     String::from_utf8_lossy(&[output.stderr, output.stdout].concat()).into_owned()
 }
 
-/// What it says where a value of the file is not of the type that it reads.
+/// Returns etcd's output if a value in the file has the wrong type.
 fn complaint(etcd: &Path, text: &str) -> Option<String> {
     Some(said_to(etcd, text)).filter(|said| said.contains("cannot unmarshal"))
 }
 
-/// No option takes a map: a server that does not mind one does not look at that key.
+/// Whether etcd reads the key. No option takes a map, so if etcd accepts one, it ignores that key.
 fn reads(etcd: &Path, key: &str) -> bool {
     let (top, below) = key.split_once('.').unwrap_or((key, ""));
     let value = below.rsplit_terminator('.').fold(json!({"a": 1}), |inner, name| json!({name: inner}));
@@ -54,7 +54,7 @@ fn each_version_reads_the_keys_that_are_known_of_it_as_they_are_written() {
         {
             let is_read = flag.is_read_from_config(&version);
             assert_eq!(reads(&etcd, flag.key()), is_read, "whether {text} reads {}", flag.key());
-            // What stands deeper than in one section is not written.
+            // Keys that are nested more than one section deep are not written.
             if is_read && flag.key().matches('.').count() < 2 {
                 all = with_another(&all, (&flag.name, sample(flag)), &version, &KNOWLEDGE).expect(&flag.name);
             }
@@ -63,7 +63,8 @@ fn each_version_reads_the_keys_that_are_known_of_it_as_they_are_written() {
     }
 }
 
-/// Whether it reads a file with these keys, each without a value, to the end: there it finds fault with the election timeout.
+/// Whether etcd accepts these keys without values. If it does, it reads the whole file and rejects the election
+/// timeout.
 fn bears_empty(etcd: &Path, keys: &[&str]) -> bool {
     let empty: String = keys.iter().map(|key| format!("{key}:\n")).collect();
     said_to(etcd, &format!("{empty}{NO_DATA}election-timeout: 999999\n")).contains("too long")
@@ -84,7 +85,7 @@ fn each_version_ends_on_just_the_empty_keys_that_are_known_of_it() {
         let tops = KNOWLEDGE.flags().iter().filter_map(|flag| flag.key().split('.').next());
         let others: BTreeSet<&str> =
             tops.filter(|key| !fatal.contains(key) && !["data-dir", "election-timeout"].contains(key)).collect();
-        // Old and new names are not borne together, with a value or without.
+        // etcd rejects old and new names together, with or without a value.
         let (old, new): (Vec<&str>, Vec<&str>) = others.into_iter().partition(|key| key.starts_with("experimental-"));
         assert!([old, new].iter().all(|keys| bears_empty(&etcd, keys)), "{text}");
     }

@@ -1,4 +1,4 @@
-//! Units of systemd, their variables and their environment files.
+//! Tests rewriting systemd units, their variables and their environment files.
 
 use super::*;
 
@@ -30,7 +30,7 @@ fn an_environment_file_keeps_its_comments_order_and_quotes() {
     );
 }
 
-/// The unit of the package of RHEL 7, and one that many have written like it.
+/// The unit of the RHEL 7 package, and a common handwritten variant.
 #[test]
 fn an_argument_that_is_made_of_its_own_variable_goes_and_the_variable_stays() {
     let env = "ETCD_NAME=m1\nETCD_DATA_DIR=/var/lib/etcd\nETCD_ENABLE_PPROF=true\n";
@@ -54,11 +54,11 @@ fn an_argument_that_is_made_of_its_own_variable_goes_and_the_variable_stays() {
     let lines = "/usr/bin/etcd \\\n  --name ${ETCD_NAME} \\\n  --data-dir=\"${ETCD_DATA_DIR}\"";
     let done = by_unit(lines, "/etc/systemd/system/etcd.service");
     assert_eq!(text(&done, SettingsKind::Unit), "[Service]\nExecStart=/usr/bin/etcd\nRestart=always\n");
-    // Made of more than that, or by a script that nobody reads here.
+    // The argument contains more than the variable, or is built by a script that quorate does not read.
     for start in ["/usr/bin/etcd --name=${ETCD_NAME} --data-dir=${ETCD_DATA_DIR}/.", "/usr/local/bin/start-etcd"] {
         let done = by_unit(start, "/etc/systemd/system/etcd.service");
         assert!(
-            why(&done).contains(&"what the unit starts makes an argument of ETCD_DATA_DIR"),
+            why(&done).contains(&"the unit's command builds an argument from ETCD_DATA_DIR"),
             "{start}: {:?}",
             done.unfit
         );
@@ -83,7 +83,7 @@ fn no_argument_is_added_to_a_shell_that_does_more_than_start_etcd() {
     let declared = [("snapshot-count".to_owned(), "5000".to_owned())].into();
     let wanted = Wanted { declared, ..Wanted::default() };
     let done = rewrite(&member, (Some(&version("3.4.23")), &version("3.4.45")), &wanted, &KNOWLEDGE);
-    assert_eq!((done.change.clone(), why(&done)), (None, vec!["the unit starts bash around etcd"]));
+    assert_eq!((done.change.clone(), why(&done)), (None, vec!["the unit starts etcd through bash"]));
 }
 
 #[test]
@@ -112,15 +112,12 @@ fn what_an_environment_file_does_not_show_is_left_to_a_person() {
         assert!(why(&done).iter().any(|why| why.contains(part)), "{text}: {:?}", done.unfit);
         assert_eq!((done.change, done.unfit[0].source.clone()), (None, OptionSource::Environment), "{text}");
     };
-    by("ETCD_DEBUG=true\nETCD_NAME=\"m1\\\n2\"\n", "does not read whole");
-    by("ETCD_DEBUG=true\nETCD_LOG_LEVEL=warn\n", "log-level is set to \"warn\" beside it");
+    by("ETCD_DEBUG=true\nETCD_NAME=\"m1\\\n2\"\n", "does not read in full");
+    by("ETCD_DEBUG=true\nETCD_LOG_LEVEL=warn\n", "log-level is also set, to \"warn\"");
     let by_unit = facts(&[], &[("ETCD_DEBUG", "true")], Vec::new());
-    assert!(why(&from_to(&by_unit, "3.4.23", "3.5.33"))[0].contains("does not read whole"));
+    assert!(why(&from_to(&by_unit, "3.4.23", "3.5.33"))[0].contains("does not read in full"));
     let both = by_environment(&["--log-level=warn"], "ETCD_DEBUG=true\n");
-    assert_eq!(
-        why(&from_to(&both, "3.4.23", "3.5.33")),
-        ["log-level, which takes its place, is set as an argument already"]
-    );
+    assert_eq!(why(&from_to(&both, "3.4.23", "3.5.33")), ["its replacement log-level is already set as an argument"]);
 }
 
 #[test]
@@ -134,7 +131,7 @@ fn variables_of_a_unit_keep_their_lines_order_and_quotes() {
     assert_eq!(text(&done, SettingsKind::Unit), after);
     assert_eq!(done.after.option("log-level").unwrap().value, "debug");
 
-    // The last variable of a line takes it along: an empty one would take back those before it.
+    // Removing the last variable of a line removes the line, because an empty directive would reset the earlier ones.
     let set = [("ETCD_NAME", "m1"), ("ETCD_PROXY", "off"), ("ETCD_ENABLE_V2", "false")];
     let before = "[Service]\nEnvironment=ETCD_NAME=m1 ETCD_ENABLE_V2=false\nEnvironment=ETCD_PROXY=off\nExecStart=/usr/bin/etcd\n";
     let done = from_to(&by_unit(&set, before), "3.5.33", "3.6.14");
@@ -163,14 +160,15 @@ fn variables_of_a_unit_that_are_not_edited_are_left_to_a_person() {
     by("/lib/systemd/system/etcd@.service", "[Service]\nEnvironment=ETCD_DEBUG=true\n", "belongs to a package");
     by("/lib/systemd/system/etcd.service", "[Service]\nEnvironment=ETCD_DEBUG=%i\n", "specifiers");
     by(unit, "[Service]\nEnvironment=ETCD_DEBUG=%i\n", "specifiers");
-    // Taken back, so a file that is not shown sets it; set to something else, likewise.
-    by(unit, "[Service]\nEnvironment=ETCD_DEBUG=true\nEnvironment=\n", "does not read whole");
-    by(unit, "[Service]\nEnvironment=ETCD_DEBUG=false\n", "does not read whole");
-    // The line before the last is a comment: without the last, what follows would become a part of it.
+    // The variable is reset or has another value here, so a file that was not read must set it.
+    by(unit, "[Service]\nEnvironment=ETCD_DEBUG=true\nEnvironment=\n", "does not read in full");
+    by(unit, "[Service]\nEnvironment=ETCD_DEBUG=false\n", "does not read in full");
+    // The second-to-last line is a comment. Without the last line, the following text would become part of the
+    // directive.
     let text =
         "[Service]\nEnvironment=GOGC=50 \\\n# ours\n  ETCD_ENABLE_V2=false\n[Install]\nWantedBy=multi-user.target\n";
     let done = from_to(&by_unit(&[("ETCD_ENABLE_V2", "false")], text), "3.5.33", "3.6.14");
-    assert_eq!(why(&done), ["its Environment is written in a way that quorate does not edit"]);
+    assert_eq!(why(&done), ["its Environment uses a syntax that quorate does not edit"]);
     assert_eq!(done.change, None);
 }
 
@@ -259,7 +257,7 @@ fn a_unit_of_a_package_gets_a_drop_in() {
     let change = done.change.unwrap();
     assert_eq!((change.files[0].kind, change.files[0].before), (SettingsKind::DropIn, Sha256::of(b"")));
     assert_eq!(change.files[0].reversed().apply(&ours.text).as_deref(), Some(""));
-    // From then on it is a drop-in as any other.
+    // From then on, it is a drop-in like any other.
     let after = MemberFacts { options: Vec::new(), ..done.after.clone() };
     let next = from_to(&MemberFacts { args: vec!["--log-level=debug".to_owned()], ..after }, "3.5.33", "3.6.14");
     assert_eq!(next.change, None);
@@ -290,5 +288,5 @@ fn what_a_unit_does_not_show_is_left_to_a_person() {
     by("/usr/bin/etcd --debug --ca-file=/x ; /bin/true", "several commands");
     by("/usr/bin/etcd --debug --ca-file=/%i", "with a specifier");
     let nothing = facts(&["--debug"], &[], Vec::new());
-    assert!(why(&from_to(&nothing, "3.4.23", "3.5.33"))[0].contains("is not known"));
+    assert!(why(&from_to(&nothing, "3.4.23", "3.5.33"))[0].contains("is unknown"));
 }

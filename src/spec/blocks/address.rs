@@ -1,4 +1,4 @@
-//! Addresses and URLs of members: what is accepted is narrow, because they become arguments and parts of others.
+//! Validates member addresses and URLs. Validation is strict because they are used in command arguments.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
@@ -7,25 +7,25 @@ use super::super::text;
 const LONGEST_NAME: usize = 253;
 const LONGEST_LABEL: usize = 63;
 
-/// An IP address or DNS name in its usual form: IPv6 without brackets, names in lower case.
+/// Validates and normalizes an IP address or DNS name: IPv6 without brackets, and names in lowercase.
 pub fn host(given: &str) -> Result<String, String> {
     let shown = text::quoted(given);
     if given.contains("://") {
-        return Err(format!("{shown} is a URL: an address is only a host name or IP address."));
+        return Err(format!("{shown} is a URL, but an address must be a host name or IP address."));
     }
     let bare = given.strip_prefix('[').and_then(|rest| rest.strip_suffix(']'));
     if let Ok(address) = bare.unwrap_or(given).parse::<IpAddr>() {
         if bare.is_some() && address.is_ipv4() {
-            return Err(format!("{shown}: brackets are for IPv6 addresses."));
+            return Err(format!("{shown} is an IPv4 address. Brackets are only for IPv6 addresses."));
         }
         return usable(address).map(|()| address.to_string()).map_err(|why| format!("{shown} {why}"));
     }
     if given.contains(['[', ']', '%']) || given.matches(':').count() > 1 {
-        return Err(format!("{shown} is not an IP address. Zones (%eth0) and ports do not belong in it."));
+        return Err(format!("{shown} is not a valid IP address. It must not include a zone (%eth0) or a port."));
     }
     if let Some((name, port)) = given.split_once(':') {
         return Err(format!(
-            "{shown} holds a port ({}): write {} and give ports in client_url and peer_url.",
+            "{shown} includes a port ({}). Write {} and set the ports in client_url and peer_url.",
             text::quoted(port),
             text::quoted(name)
         ));
@@ -37,7 +37,7 @@ pub fn host(given: &str) -> Result<String, String> {
 fn usable(address: IpAddr) -> Result<(), String> {
     match address {
         IpAddr::V4(Ipv4Addr::UNSPECIFIED) | IpAddr::V6(Ipv6Addr::UNSPECIFIED) => {
-            Err("means \"every address\": a member needs one that others can reach.".to_owned())
+            Err("is the wildcard address. A member needs an address that other hosts can reach.".to_owned())
         }
         address if address.is_multicast() || address == IpAddr::V4(Ipv4Addr::BROADCAST) => {
             Err("is a multicast or broadcast address.".to_owned())
@@ -58,31 +58,31 @@ fn dns_name(name: &str) -> Result<(), String> {
     for label in name.split('.') {
         let plain = label.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-');
         if label.is_empty() || label.len() > LONGEST_LABEL || !plain || label.starts_with('-') || label.ends_with('-') {
-            return Err("is neither an IP address nor a host name: letters, digits and \"-\" between dots.".to_owned());
+            return Err("is not a valid IP address or host name. A host name consists of letters, digits and \"-\", \
+                 separated by dots."
+                .to_owned());
         }
     }
     let last = name.rsplit('.').next().unwrap_or_default();
     if last.bytes().all(|byte| byte.is_ascii_digit()) {
-        return Err(
-            "looks like an IP address and is none: four numbers from 0 to 255, without leading zeros.".to_owned()
-        );
+        return Err("is not a valid IP address. Expected four numbers from 0 to 255, without leading zeros.".to_owned());
     }
     Ok(())
 }
 
-/// Host and port as they stand in a URL.
+/// Formats a host and port for use in a URL.
 pub fn with_port(host: &str, port: u16) -> String {
     if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
 }
 
-/// `http://host:port` or `https://host:port`, in its usual form.
+/// A normalized `http://host:port` or `https://host:port` URL.
 pub struct EndpointUrl {
     pub text: String,
-    /// `host:port`: two members never share one.
+    /// `host:port`, which must be unique among members.
     pub endpoint: String,
 }
 
-/// `port` is the usual one, for advice.
+/// Validates and normalizes a member URL. `port` is the default port, used in hints.
 pub fn endpoint_url(given: &str, port: u16) -> Result<EndpointUrl, String> {
     let shown = text::quoted(given);
     let (scheme, rest) = given
@@ -91,34 +91,34 @@ pub fn endpoint_url(given: &str, port: u16) -> Result<EndpointUrl, String> {
         .ok_or_else(|| format!("{shown} does not start with http:// or https://."))?;
     let rest = rest.strip_suffix('/').unwrap_or(rest);
     if given.contains(',') {
-        return Err(format!("{shown} holds several: write the one that is reached from outside of the host."));
+        return Err(format!("{shown} contains several URLs. Specify only the one that is reachable from other hosts."));
     }
     if rest.contains('@') {
-        return Err("It holds a user or password (\"@\"): etcd's URLs have none.".to_owned());
+        return Err("An etcd URL must not contain a user or password (\"@\").".to_owned());
     }
     if rest.contains(['/', '?', '#']) {
-        return Err(format!("{shown} holds a path: etcd's URLs end after the port."));
+        return Err(format!("{shown} contains a path. An etcd URL must end after the port."));
     }
     if rest.matches(':').count() > 1 && !rest.starts_with('[') {
         let (address, port) = match rest.rsplit_once(':') {
             Some((address, last)) if address.parse::<Ipv6Addr>().is_ok() && last == port.to_string() => (address, port),
             _ => (rest, port),
         };
-        return Err(format!("{shown}: an IPv6 address stands in brackets: {scheme}://[{address}]:{port}."));
+        return Err(format!("{shown} needs brackets around the IPv6 address: {scheme}://[{address}]:{port}."));
     }
-    let (name, port) = split_port(rest)
-        .ok_or_else(|| format!("{shown} names no port: write it, such as {scheme}://{rest}:{port}."))?;
+    let (name, port) =
+        split_port(rest).ok_or_else(|| format!("{shown} has no port. Add one, such as {scheme}://{rest}:{port}."))?;
     let host = host(name)?;
     let port = port
         .parse::<u16>()
         .ok()
         .filter(|number| *number > 0 && port.bytes().all(|byte| byte.is_ascii_digit()))
-        .ok_or_else(|| format!("{} is not a port: ports are numbers from 1 to 65535.", text::quoted(port)))?;
+        .ok_or_else(|| format!("{} is not a valid port. Expected a number from 1 to 65535.", text::quoted(port)))?;
     let endpoint = with_port(&host, port);
     Ok(EndpointUrl { text: format!("{scheme}://{endpoint}"), endpoint })
 }
 
-/// Splits at the colon before the port; an IPv6 address must be in brackets to have one.
+/// Splits at the colon before the port. An IPv6 address must be in brackets.
 fn split_port(authority: &str) -> Option<(&str, &str)> {
     if let Some(end) = authority.find(']') {
         let (host, rest) = authority.split_at(end + 1);

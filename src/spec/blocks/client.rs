@@ -1,4 +1,4 @@
-//! The `client` block: certificates to talk to etcd with, and the user to do it as.
+//! The `client` block: the certificates and the user for connecting to etcd.
 
 use hcl_edit::structure::Block;
 
@@ -16,12 +16,12 @@ pub fn read(file: FileId, block: &Block, cx: &mut Cx) -> ClientAccess {
     let section = Section::of_block(file, block, "client block", cx).expecting(&KNOWN, cx);
     for (one, other) in [("cert", "key"), ("key", "cert")] {
         if section.has(one) && !section.has(other) {
-            let detail = format!("{one} is given and {other} is not: a client certificate needs both.");
+            let detail = format!("{one} is set, but {other} is not. A client certificate requires both.");
             cx.reports.missing(
                 SpecRule::Missing,
                 section.site_of_attribute(one),
                 &[other],
-                ("Half a certificate", detail),
+                ("Incomplete client certificate", detail),
             );
         }
     }
@@ -37,17 +37,23 @@ pub fn read(file: FileId, block: &Block, cx: &mut Cx) -> ClientAccess {
     access
 }
 
-/// A user's name and password; the one is shown, the other never.
+/// Reads the user name and password. The name may be shown, but the password never is.
 fn login(section: &Section, cx: &mut Cx) -> Option<UserLogin> {
     for (one, other) in [("user", "password"), ("password", "user")] {
         if section.has(one) && !section.has(other) {
             let detail = format!(
-                "{one} is given and {other} is not. A user that etcd knows by the client certificate needs neither."
+                "{one} is set, but {other} is not. Set both, or neither if etcd identifies the user by the client \
+                 certificate."
             );
-            cx.reports.missing(SpecRule::Missing, section.site_of_attribute(one), &[other], ("Half a login", detail));
+            cx.reports.missing(
+                SpecRule::Missing,
+                section.site_of_attribute(one),
+                &[other],
+                ("Incomplete credentials", detail),
+            );
         }
     }
-    // Read before anything can fail, so that no message shows it.
+    // Register the password as a secret before anything can fail, so that no message shows it.
     let password = section.secret_text("password", cx);
     if let Some(password) = &password {
         cx.secrets.push(password.value.clone());
@@ -56,24 +62,29 @@ fn login(section: &Section, cx: &mut Cx) -> Option<UserLogin> {
     if let Some(user) = &user
         && user.value.is_empty()
     {
-        cx.reports.error(SpecRule::Missing, user.site, "No user", "The name of a user is not empty.".to_owned());
+        cx.reports.error(
+            SpecRule::Missing,
+            user.site,
+            "Empty user name",
+            "The user name must not be empty.".to_owned(),
+        );
     }
     if let Some(Placed { value, site }) = &password {
         let problem = if value.is_empty() {
-            Some("The password is empty.")
+            Some("The password must not be empty.")
         } else if value.ends_with(['\n', '\r']) {
-            Some("The password ends with a line break, as a file does: write chomp(file(…)).")
+            Some("The password ends with a newline. If it comes from a file, use chomp(file(…)).")
         } else {
             None
         };
         if let Some(problem) = problem {
-            cx.reports.error(SpecRule::Value, *site, "Not a password", problem.to_owned());
+            cx.reports.error(SpecRule::Value, *site, "Invalid password", problem.to_owned());
         }
     }
     Some(UserLogin { user: user?.value, password: Password::Inline(password?.value) })
 }
 
-/// A path on the host, or the text of a PEM file.
+/// Reads a path on the host, or inline PEM text.
 fn pem(section: &Section, name: &str, holds: &str, cx: &mut Cx) -> Option<Pem> {
     let Placed { value, site } = section.secret_text(name, cx)?;
     if value.starts_with('/') {
@@ -81,7 +92,7 @@ fn pem(section: &Section, name: &str, holds: &str, cx: &mut Cx) -> Option<Pem> {
         return match paths::check_host_path(&value) {
             Ok(()) => Some(Pem::OnHost(value)),
             Err(why) => {
-                cx.reports.error(SpecRule::Value, site, "Not a path on a host", why);
+                cx.reports.error(SpecRule::Value, site, "Invalid host path", why);
                 None
             }
         };
@@ -91,20 +102,21 @@ fn pem(section: &Section, name: &str, holds: &str, cx: &mut Cx) -> Option<Pem> {
         if value.contains(&marker) {
             return Some(Pem::Inline(value));
         }
-        let detail = format!("This PEM text holds no {holds}. Is it the right file?");
-        cx.reports.error(SpecRule::Value, site, "Wrong kind of PEM", detail);
+        let detail = format!("The PEM text contains no {holds}. Check that it is the right file.");
+        cx.reports.error(SpecRule::Value, site, "Wrong PEM type", detail);
         return None;
     }
-    // The text itself is not repeated: it may be a key in a wrong form.
+    // Do not quote the value, because it may be a malformed key.
     let looks_like_path = value.len() < 256 && !value.contains('\n') && value.contains(['/', '.']);
     let hint = if looks_like_path {
         let path = text::quoted(&value);
         format!(
-            "{path} is not absolute. A path on the hosts starts with \"/\"; a file on this machine is read by file({path})."
+            "{path} is not an absolute path. A path on the hosts must start with \"/\". To read a file on this \
+             machine, use file({path})."
         )
     } else {
-        "This is neither an absolute path on the hosts nor PEM text, as file(\"client.pem\") gives it.".to_owned()
+        "Expected an absolute path on the hosts, or PEM text such as the result of file(\"client.pem\").".to_owned()
     };
-    cx.reports.error(SpecRule::Value, site, "Neither path nor PEM", hint);
+    cx.reports.error(SpecRule::Value, site, "Invalid certificate or key", hint);
     None
 }

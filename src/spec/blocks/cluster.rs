@@ -1,4 +1,4 @@
-//! The `cluster` block: its own attributes, and what its inner blocks make together.
+//! The `cluster` block: its attributes, and the checks that span its nested blocks.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -22,10 +22,10 @@ pub const KNOWN: Known = Known {
     blocks: &["connection", "runtime", "release", "client", "member", "rollout", "backup", "rollback_points", "drift"],
 };
 
-/// A cluster and where its name stands.
+/// A decoded cluster and the location of its name.
 pub struct Read {
     pub cluster: Option<Cluster>,
-    /// What its members take, for other clusters.
+    /// The resources that its members use, for finding conflicts with other clusters.
     pub taken: Vec<Taken>,
     pub drift: DriftPolicy,
     pub name: Option<ClusterName>,
@@ -47,7 +47,7 @@ fn name(section: &Section, block: &Block, cx: &mut Cx) -> Option<ClusterName> {
         Ok(name) => Some(name),
         Err(error) => {
             let detail = format!("{}: {}", text::quoted(label), sentence(&NameError::to_string(&error)));
-            cx.reports.error(SpecRule::Name, section.site, "Bad cluster name", detail);
+            cx.reports.error(SpecRule::Name, section.site, "Invalid cluster name", detail);
             None
         }
     }
@@ -71,7 +71,7 @@ fn parts(
         None => Declared::default(),
     };
     let members = members(section, &base, cx);
-    // Where the members are not known for what they are, nothing is held against a path.
+    // If the members have errors, it is unknown whether they are local, so do not reject a path because of that.
     let all_local = members.iter().all(|member| member.is_local);
     let all_local = all_local || cx.reports.count() > errors;
     let runtime = match section.block("runtime", cx) {
@@ -110,17 +110,17 @@ fn version(section: &Section, allowed: PreReleases, cx: &mut Cx) -> Option<Versi
     parse_version(&value, site, cx).filter(|version| may_be_named(version, allowed, site, cx))
 }
 
-/// Parses a release, with or without the `v` of upstream's tags.
+/// Parses a version, with or without the `v` prefix of upstream's tags.
 fn parse_version(text: &str, site: Site, cx: &mut Cx) -> Option<Version> {
     let detail = match text.parse() {
         Ok(version) => return Some(version),
         Err(VersionError::LeadingV { rest, .. }) => return rest.parse().ok(),
         Err(VersionError::MinorOnly { seen }) if let Some(latest) = latest_patch(&seen, cx) => {
-            format!("\"{seen}\" is a minor version, not a release. Write \"{latest}\", its latest known patch.")
+            format!("\"{seen}\" is a minor version, not a release. Use \"{latest}\", its latest known patch release.")
         }
         Err(error) => sentence(&error.to_string()),
     };
-    cx.reports.error(SpecRule::Value, site, "Bad version", detail);
+    cx.reports.error(SpecRule::Value, site, "Invalid version", detail);
     None
 }
 
@@ -132,33 +132,34 @@ const ARCHITECTURES: [&str; 5] = ["amd64", "arm64", "ppc64le", "s390x", "x86_64"
 
 fn may_be_named(version: &Version, allowed: PreReleases, site: Site, cx: &mut Cx) -> bool {
     let Some(pre) = version.pre_release().filter(|_| allowed == PreReleases::Refuse) else { return true };
-    // As Debian's, Alpine's and images have them: -1, -r0, -amd64.
+    // Debian, Alpine and container images add suffixes such as -1, -r0 and -amd64.
     let of_alpine =
         |pre: &str| pre.strip_prefix('r').is_some_and(|rest| rest.bytes().all(|byte| byte.is_ascii_digit()));
     if pre.starts_with(|c: char| c.is_ascii_digit()) || of_alpine(pre) || ARCHITECTURES.contains(&pre) {
         let minor = version.minor();
         let detail = format!(
-            "{version} is the version of a package or an image: of etcd's own releases it is {minor}.{}.",
+            "{version} is a package or image version. The corresponding etcd release is {minor}.{}.",
             version.patch()
         );
-        cx.reports.error(SpecRule::Value, site, "Bad version", detail);
+        cx.reports.error(SpecRule::Value, site, "Invalid version", detail);
         return false;
     }
     let detail = format!(
-        "{version} is a pre-release ({}): its data may not be readable by the release. Name a release; or, where the cluster \
-         may be lost, write pre_releases = \"allow\" in its rollout block.",
+        "{version} is a pre-release ({}), and the final release may not be able to read its data. Use a final \
+         release, or, if the cluster is disposable, set pre_releases = \"allow\" in its rollout block.",
         text::quoted(pre)
     );
-    cx.reports.error(SpecRule::Value, site, "Bad version", detail);
+    cx.reports.error(SpecRule::Value, site, "Invalid version", detail);
     false
 }
 
-/// Releases on the way, by minor. Those that lie on no way just now do no harm.
+/// Reads the intermediate releases, keyed by minor version. Entries that are not on the current upgrade path are
+/// allowed.
 fn via(section: &Section, allowed: PreReleases, cx: &mut Cx) -> BTreeMap<Minor, Version> {
     let mut via = BTreeMap::new();
     for (key, Placed { value, site }) in section.map("via", cx).unwrap_or_default() {
         let Some(text) = value.to_text() else {
-            wrong_type(site, "a release on the way", "a string, such as \"3.4.45\"", &value, cx);
+            wrong_type(site, "A via entry", "a string, such as \"3.4.45\"", &value, cx);
             continue;
         };
         let Some(version) = parse_version(&text, site, cx).filter(|version| may_be_named(version, allowed, site, cx))
@@ -167,8 +168,9 @@ fn via(section: &Section, allowed: PreReleases, cx: &mut Cx) -> BTreeMap<Minor, 
         };
         let minor = version.minor();
         if key.strip_prefix('v').unwrap_or(&key) != minor.to_string() {
-            let detail = format!("{} is not the minor of {version}: write \"{minor}\".", text::quoted(&key));
-            cx.reports.error(SpecRule::Value, site, "Bad key", detail);
+            let detail =
+                format!("{} is not the minor version of {version}. Use \"{minor}\" as the key.", text::quoted(&key));
+            cx.reports.error(SpecRule::Value, site, "Invalid key", detail);
         } else {
             via.insert(minor, version);
         }
@@ -179,8 +181,8 @@ fn via(section: &Section, allowed: PreReleases, cx: &mut Cx) -> BTreeMap<Minor, 
 fn members(section: &Section, base: &Declared, cx: &mut Cx) -> Vec<member::Read> {
     let blocks = section.blocks("member");
     if blocks.is_empty() {
-        let detail = "A cluster has at least one: member \"m1\" { address = \"10.0.0.11\" }.";
-        cx.reports.missing(SpecRule::Missing, section.site, &["member"], ("Cluster without members", detail));
+        let detail = "A cluster requires at least one member block: member \"m1\" { address = \"10.0.0.11\" }.";
+        cx.reports.missing(SpecRule::Missing, section.site, &["member"], ("Cluster has no members", detail));
     }
     let (mut members, mut names, mut is_broken) = (Vec::new(), Vec::new(), false);
     for block in &blocks {
@@ -193,12 +195,12 @@ fn members(section: &Section, base: &Declared, cx: &mut Cx) -> Vec<member::Read>
     if members.len() > 1
         && let Some(site) = base.host_site()
     {
-        let detail = "host is one host's name: with several members it belongs in each member's own connection block.";
-        cx.reports.error(SpecRule::Hosts, site, "One host for all members", detail);
+        let detail = "host names a single host. With several members, set it in each member's own connection block.";
+        cx.reports.error(SpecRule::Hosts, site, "Same host for all members", detail);
     }
     if members.is_empty() && !blocks.is_empty() && !is_broken {
-        let detail = "for_each is empty: a cluster has at least one member.";
-        cx.reports.missing(SpecRule::Missing, section.site, &["member"], ("Cluster without members", detail));
+        let detail = "for_each is empty, but a cluster requires at least one member.";
+        cx.reports.missing(SpecRule::Missing, section.site, &["member"], ("Cluster has no members", detail));
     }
     members
 }
@@ -216,13 +218,16 @@ fn compare_names(names: &[Placed<MemberName>], cx: &mut Cx) {
     for Placed { value: name, site } in names {
         if let Some(first) = seen.insert(name, *site) {
             let line = cx.sources.line_seen_from(site.file, first);
-            let detail = format!("Another member is called \"{name}\" ({line}). Names are unique in a cluster.");
-            cx.reports.error(SpecRule::Duplicate, *site, "Member declared twice", detail);
+            let detail = format!(
+                "A member named \"{name}\" was already declared on {line}. Member names must be unique within a \
+                 cluster."
+            );
+            cx.reports.error(SpecRule::Duplicate, *site, "Duplicate member", detail);
         }
     }
 }
 
-/// What else no two members may share.
+/// Checks that no two members share an endpoint or a systemd host.
 fn compare(members: &[member::Read], runtime: &Runtime, cx: &mut Cx) {
     let mut endpoints: BTreeMap<&str, &member::Read> = BTreeMap::new();
     for read in members {
@@ -230,7 +235,7 @@ fn compare(members: &[member::Read], runtime: &Runtime, cx: &mut Cx) {
         for (name, endpoint, site) in
             [("client_url", &read.client_endpoint, read.client_site), ("peer_url", &read.peer_endpoint, read.peer_site)]
         {
-            // One alone has nobody to reach.
+            // A single member has no peers to reach, so it may use loopback.
             if members.len() > 1 && leads_to_itself(read, endpoint) {
                 only_from_its_host((name, endpoint, site), runtime, cx);
             } else if let Some(other) = endpoints.insert(endpoint, read)
@@ -243,14 +248,14 @@ fn compare(members: &[member::Read], runtime: &Runtime, cx: &mut Cx) {
     }
     match runtime {
         Runtime::Systemd(systemd) => one_unit_a_host(members, &systemd.unit, cx),
-        // Without a folder the runtime block is wrong, and that was said.
+        // An empty directory means that the runtime block is invalid, which was already reported.
         Runtime::Process(process) if process.dir.is_empty() => {}
         Runtime::Process(_) => no_units(members, cx),
     }
 }
 
-/// Certificates that do not fit the URLs. Plain processes may be there already, with certificates of their own: what is wrong with new
-/// ones, a plan tells.
+/// Reports TLS settings that contradict the URL schemes. Members of the process runtime may already exist with their
+/// own certificates, so the plan checks the new ones.
 fn schemes_fit(
     members: &[member::Read],
     runtime: &Runtime,
@@ -272,8 +277,7 @@ fn schemes_fit(
                     }
                 }
                 Some(Misfit::WithoutCertificate { why, fix }) if !may_be_there && !are_unknown => {
-                    let adopted =
-                        "Members that are there already are taken over: runtime \"systemd\" { adopt = true }.";
+                    let adopted = "To adopt existing members, use runtime \"systemd\" { adopt = true }.";
                     let detail = format!("{} {} {adopted}", sentence(&why), sentence(&fix));
                     cx.reports.error(SpecRule::Missing, site, format!("{name} without a certificate"), detail);
                 }
@@ -283,18 +287,19 @@ fn schemes_fit(
     }
 }
 
-/// A URL of the loopback address, of a member whose host has another one: it leads every host to itself.
+/// Returns whether a remote member with a non-loopback address has a loopback endpoint, which other hosts cannot reach.
 fn leads_to_itself(read: &member::Read, endpoint: &str) -> bool {
     let is_loopback = |host: &str| host == "localhost" || host.starts_with("127.") || host == "::1" || host == "[::1]";
     let host = endpoint.rsplit_once(':').map_or(endpoint, |(host, _)| host);
     is_loopback(host) && !read.is_local && !is_loopback(&read.member.address)
 }
 
-/// Where members are adopted clients may well be on the members' own hosts alone.
+/// Rejects a loopback URL. An adopted member may have a loopback client URL, because its clients may all be on the same
+/// host.
 fn only_from_its_host((name, endpoint, site): (&str, &str, Site), runtime: &Runtime, cx: &mut Cx) {
     if name == "peer_url" || matches!(runtime, Runtime::Systemd(systemd) if systemd.ownership == Ownership::Managed) {
-        let detail = format!("{endpoint} leads each host to itself: a member needs an address that others can reach.");
-        cx.reports.error(SpecRule::Value, site, format!("Bad {name}"), detail);
+        let detail = format!("{endpoint} is a loopback address. A member needs an address that other hosts can reach.");
+        cx.reports.error(SpecRule::Value, site, format!("Invalid {name}"), detail);
     }
 }
 
@@ -307,12 +312,12 @@ fn shared_endpoint(
 ) {
     let (name, other_name) = (&read.member.name, &other.member.name);
     if name == other_name && !std::ptr::eq(read, other) {
-        // Declared twice: said already.
+        // The duplicate name was already reported.
         return;
     }
     if std::ptr::eq(read, other) {
-        let detail = format!("Member {name} has {endpoint} for clients and for peers. They need two ports.");
-        cx.reports.error(SpecRule::Hosts, site, "Address used twice", detail);
+        let detail = format!("Member {name} uses {endpoint} for both clients and peers. Use two different ports.");
+        cx.reports.error(SpecRule::Hosts, site, "Duplicate address", detail);
         return;
     }
     let same_address = read.member.address == other.member.address;
@@ -321,27 +326,27 @@ fn shared_endpoint(
             "If both run on one host, give each its own client_url and peer_url."
         }
         Runtime::Systemd(_) if same_address && site == read.address_site => {
-            "A host runs one member under systemd: each needs an address of its own."
+            "The systemd runtime supports one member per host, so each member needs its own address."
         }
-        Runtime::Process(_) | Runtime::Systemd(_) => "Each member needs its own.",
+        Runtime::Process(_) | Runtime::Systemd(_) => "Give each member its own address or port.",
     };
-    let detail = format!("Members {other_name} and {name} would both be at {endpoint}. {hint}");
-    cx.reports.error(SpecRule::Hosts, site, "Address used twice", detail);
+    let detail = format!("Members {other_name} and {name} would both use {endpoint}. {hint}");
+    cx.reports.error(SpecRule::Hosts, site, "Duplicate address", detail);
 }
 
-/// Plain processes have no unit.
+/// Rejects `unit` under the process runtime.
 fn no_units(members: &[member::Read], cx: &mut Cx) {
     let mut sites: Vec<Site> = members.iter().filter_map(|read| read.unit_site).collect();
-    // All members of one `for_each` have theirs at one place.
+    // All members of one `for_each` share a location.
     sites.dedup();
     for site in sites {
-        let detail = "Plain processes have no unit: take it out, or write runtime \"systemd\" { … }.";
-        cx.reports.error(SpecRule::NoEffect, site, "A unit without systemd", detail);
+        let detail = "The process runtime does not use units. Remove unit, or use runtime \"systemd\" { … }.";
+        cx.reports.error(SpecRule::NoEffect, site, "Unit requires the systemd runtime", detail);
     }
 }
 
-/// A host that systemd runs has one member, whatever its unit is called: its locks, the store of releases and the search for what
-/// else is there go by that.
+/// Checks that each systemd host has only one member, regardless of unit names. Locks, the release store and the search
+/// for other etcd instances rely on this.
 fn one_unit_a_host(members: &[member::Read], unit: &str, cx: &mut Cx) {
     let mut hosts: BTreeMap<String, &member::Read> = BTreeMap::new();
     for read in members {
@@ -359,10 +364,15 @@ fn one_unit_a_host(members: &[member::Read], unit: &str, cx: &mut Cx) {
         if !said_already {
             let unit_of = |member: &Member| member.unit.as_deref().unwrap_or(unit).to_owned();
             let (own, others) = (unit_of(&read.member), unit_of(&other.member));
-            let be_units =
-                if own == others { format!("both be unit {own}") } else { format!("be units {others} and {own}") };
-            let detail =
-                format!("Members {other_name} and {name} would {be_units} of {host}. A host runs one member this way.");
+            let be_units = if own == others {
+                format!("both run as unit {own}")
+            } else {
+                format!("run as units {others} and {own}")
+            };
+            let detail = format!(
+                "Members {other_name} and {name} would {be_units} on {host}. The systemd runtime supports only \
+                     one member per host."
+            );
             cx.reports.error(SpecRule::Hosts, read.address_site, "Two members on one host", detail);
         }
     }

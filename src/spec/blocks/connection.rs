@@ -1,5 +1,5 @@
-//! The `connection` block: how a member's host is reached. A member's own block overrides its cluster's, attribute by
-//! attribute, when both are of one kind.
+//! The `connection` block: how to connect to a member's host. A member's block overrides the cluster's attribute by
+//! attribute if both are of the same kind.
 
 use std::path::PathBuf;
 
@@ -30,11 +30,11 @@ pub const SSH: Known = Known {
 };
 const LOCAL: Known = Known { attributes: &["become"], blocks: &[] };
 const CONNECT_TIMEOUT: Span = Span::from_secs(10);
-/// Longer than a restart of sshd or a switch of a network takes, and short beside what a member may be down.
+/// Long enough for an sshd restart or a network switchover, but short compared with the time that a member may be down.
 const RECONNECT_FOR: Span = Span::from_secs(30);
 const LONGEST_USER: usize = 64;
 
-/// What a block declares; what it leaves open is `None`.
+/// The settings of one block. Unset attributes are `None`.
 #[derive(Debug, Clone)]
 pub struct Declared {
     kind: Kind,
@@ -73,7 +73,7 @@ impl Default for Declared {
 }
 
 impl Declared {
-    /// Where `host` was given, which is one host's name and so belongs to one member.
+    /// Returns the location of `host`, which names a single host and so can apply to only one member.
     pub fn host_site(&self) -> Option<Site> {
         self.host.as_ref().map(|host| host.site)
     }
@@ -82,7 +82,7 @@ impl Declared {
         self.kind == Kind::Local
     }
 
-    /// What this block says, and where it says nothing, what the cluster's does.
+    /// Fills the unset attributes from the cluster's block, `base`.
     pub fn over(self, base: &Self) -> Self {
         if self.kind != base.kind {
             return self;
@@ -126,15 +126,17 @@ pub fn read(file: FileId, block: &Block, cx: &mut Cx) -> Declared {
         [kind] if kind.as_str() == "local" => Kind::Local,
         [kind] if kind.as_str() == "ssh" => Kind::Ssh,
         [kind] => {
-            let detail =
-                format!("There is no connection {}. There are \"ssh\" and \"local\".", text::quoted(kind.as_str()));
-            cx.reports.error(SpecRule::UnknownSetting, section.site, "Unknown kind of connection", detail);
+            let detail = format!(
+                "The connection type {} is not supported. Use \"ssh\" or \"local\".",
+                text::quoted(kind.as_str())
+            );
+            cx.reports.error(SpecRule::UnknownSetting, section.site, "Unsupported connection type", detail);
             Kind::Ssh
         }
         _ => {
             let detail = "Write connection \"ssh\" { … } or connection \"local\" { … }.";
-            cx.reports.error(SpecRule::Label, section.site, "Connection without a kind", detail);
-            // What is in it may be wrong as well.
+            cx.reports.error(SpecRule::Label, section.site, "Missing connection type", detail);
+            // Continue, because the body may have errors too.
             Kind::Ssh
         }
     };
@@ -157,7 +159,7 @@ pub fn read(file: FileId, block: &Block, cx: &mut Cx) -> Declared {
     }
 }
 
-/// An address, or an alias of `~/.ssh/config`: never something that `ssh` would take for an option.
+/// Accepts an address or a `~/.ssh/config` alias, but nothing that `ssh` could mistake for an option.
 fn check_host(host: Placed<String>, cx: &mut Cx) -> Option<Placed<String>> {
     let Placed { value, site } = host;
     let is_alias = value.len() <= 253
@@ -167,20 +169,20 @@ fn check_host(host: Placed<String>, cx: &mut Cx) -> Option<Placed<String>> {
         return Some(Placed { value, site });
     }
     if let Some(parts) = elsewhere(&value) {
-        let detail = format!("{} is more than a host: write {parts}.", text::quoted(&value));
-        cx.reports.error(SpecRule::Value, site, "Bad host", detail);
+        let detail = format!("{} includes a user or port. Set them separately: {parts}.", text::quoted(&value));
+        cx.reports.error(SpecRule::Value, site, "Invalid host", detail);
         return None;
     }
     match address::host(&value) {
         Ok(value) => Some(Placed { value, site }),
         Err(why) => {
-            cx.reports.error(SpecRule::Value, site, "Bad host", why);
+            cx.reports.error(SpecRule::Value, site, "Invalid host", why);
             None
         }
     }
 }
 
-/// `user@host:port`, as other tools take it, in the settings of a connection.
+/// Rewrites `user@host:port`, which other tools accept, as separate connection arguments.
 fn elsewhere(given: &str) -> Option<String> {
     let (user, rest) = given.rsplit_once('@').map_or((None, given), |(user, rest)| (Some(user), rest));
     let (host, port) = match rest.rsplit_once(':') {
@@ -204,7 +206,7 @@ fn check_user(user: Placed<String>, cx: &mut Cx) -> Option<String> {
         return Some(value);
     }
     let detail =
-        format!("{} cannot be the name of an account: letters, digits, \"-\", \"_\" and \".\".", text::quoted(&value));
-    cx.reports.error(SpecRule::Name, site, "Bad user name", detail);
+        format!("{} is not a valid user name. Use letters, digits, \"-\", \"_\" and \".\".", text::quoted(&value));
+    cx.reports.error(SpecRule::Name, site, "Invalid user name", detail);
     None
 }

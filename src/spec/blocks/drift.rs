@@ -1,4 +1,4 @@
-//! The `drift` block: what counts as drift beside what differs from the spec, and who is told.
+//! The `drift` block: what counts as drift besides differences from the spec, and where to send notifications.
 
 use std::collections::BTreeSet;
 
@@ -35,7 +35,7 @@ pub fn read(file: FileId, block: &Block, cx: &mut Cx) -> DriftPolicy {
 fn ignored(section: &Section, cx: &mut Cx) -> BTreeSet<String> {
     let Some(Placed { value, site }) = section.plain_value("ignore", cx) else { return BTreeSet::new() };
     let (Value::List(items, _) | Value::Set(items)) = &value else {
-        wrong_type(site, "ignore", "a list of names of checks", &value, cx);
+        wrong_type(site, "ignore", "a list of check names", &value, cx);
         return BTreeSet::new();
     };
     let mut names = BTreeSet::new();
@@ -46,14 +46,14 @@ fn ignored(section: &Section, cx: &mut Cx) -> BTreeSet<String> {
             }
             Value::String(name) => {
                 let hint = text::did_you_mean(name, cx.names.checks.iter().copied()).map_or_else(
-                    || "`quorate drift` names each; what is critical is always told.".to_owned(),
+                    || "`quorate drift` shows the name of each check. Critical checks cannot be ignored.".to_owned(),
                     |near| format!("Did you mean \"{near}\"?"),
                 );
-                let detail = format!("{} is no check that can be ignored. {hint}", text::quoted(name));
+                let detail = format!("{} is not a check that can be ignored. {hint}", text::quoted(name));
                 cx.reports.error(SpecRule::Value, site, "Unknown check", detail);
             }
             other => {
-                wrong_type(site, "ignore", "a list of names of checks", other, cx);
+                wrong_type(site, "ignore", "a list of check names", other, cx);
             }
         }
     }
@@ -61,28 +61,31 @@ fn ignored(section: &Section, cx: &mut Cx) -> BTreeSet<String> {
 }
 
 fn age(section: &Section, name: &str, cx: &mut Cx) -> Option<Age> {
-    section.parsed(name, SpecRule::Value, "Not an age", cx).map(|age| age.value)
+    section.parsed(name, SpecRule::Value, "Invalid age", cx).map(|age| age.value)
 }
 
-/// It may hold a token, so no message repeats it.
+/// Reads a notification URL. It may contain a token, so messages never quote it.
 fn url(section: &Section, name: &str, cx: &mut Cx) -> Option<NoticeUrl> {
     let Placed { value, site } = section.secret_text(name, cx)?;
     cx.secrets.push(value.clone());
     let rest = value.strip_prefix("https://").or_else(|| value.strip_prefix("http://"));
     let host = rest.and_then(|rest| rest.split(['/', '?', '#']).next()).unwrap_or_default();
     let problem = if rest.is_none() {
-        Some("It does not start with https:// or http://.")
+        Some("The URL must start with https:// or http://.")
     } else if host.is_empty() {
-        Some("It names no host.")
+        Some("The URL has no host.")
     } else if value.contains(|c: char| c.is_whitespace() || c.is_control()) {
-        Some("It holds a space or a control character. A file ends with a line break: write chomp(file(…)).")
+        Some(
+            "The URL contains whitespace or a control character. If it comes from a file, remove the trailing \
+             newline with chomp(file(…)).",
+        )
     } else {
         None
     };
     match problem {
         None => Some(NoticeUrl(value)),
         Some(problem) => {
-            cx.reports.error(SpecRule::Value, site, "Bad URL", problem.to_owned());
+            cx.reports.error(SpecRule::Value, site, "Invalid URL", problem.to_owned());
             None
         }
     }

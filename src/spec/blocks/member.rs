@@ -1,5 +1,5 @@
-//! `member` blocks. With `for_each` one block stands for many members: its label then names the group, and each
-//! member is called by its key unless `name` says otherwise.
+//! `member` blocks. With `for_each`, one block declares several members. Its label then names the group, and each
+//! member is named after its key unless `name` is set.
 
 use hcl_edit::structure::Block;
 
@@ -19,42 +19,42 @@ pub const KNOWN: Known = Known {
     attributes: &["address", "name", "for_each", "client_url", "peer_url", "data_dir", "unit"],
     blocks: &["connection"],
 };
-/// More members than this is a mistake in `for_each`: etcd's own advice ends at seven.
+/// More members than this indicates a mistake in `for_each`. etcd recommends at most seven.
 const MOST_MEMBERS: usize = 100;
 const CLIENT_PORT: u16 = 2379;
 const PEER_PORT: u16 = 2380;
 
-/// A member and where its parts stand, for checks that compare members.
+/// A decoded member and the locations of its attributes, for checks across members.
 pub struct Read {
     pub member: Member,
     pub address_site: Site,
     pub client_site: Site,
     pub peer_site: Site,
-    /// Where it names a unit of its own.
+    /// The location of `unit`, if it is set.
     pub unit_site: Option<Site>,
-    /// `host:port` of each, declared or by default.
+    /// The `host:port` of the client and peer URLs, declared or default.
     pub client_endpoint: String,
     pub peer_endpoint: String,
     pub is_local: bool,
 }
 
-/// What came of one block.
+/// The members that one block declares.
 pub struct Group {
     pub members: Vec<Read>,
-    /// What they are called, also of those that could not be read.
+    /// The names of all members, including those with errors.
     pub names: Vec<Placed<MemberName>>,
-    /// It declares members that could not be read; why was reported.
+    /// Whether some members had errors, which were already reported.
     pub is_broken: bool,
 }
 
-/// Reads one block: one member, or as many as its `for_each` has elements.
+/// Decodes one block into a single member, or one member per `for_each` element.
 pub fn read(file: FileId, block: &Block, base: &Declared, cx: &mut Cx) -> Group {
     let broken = |names| Group { members: Vec::new(), names, is_broken: true };
     let mut names = Vec::new();
     let section = Section::of_block(file, block, "member block", cx).knowing(&KNOWN);
     let example = "member \"m1\" { address = \"10.0.0.11\" }";
     let Some(label) = section.name_label(block, "Member", example, cx) else {
-        // What is in it may be wrong as well.
+        // Check the body too, because it may have more errors.
         cx.scope.each = section.has("for_each").then_some(Each::Unknown);
         section.expect(cx);
         let _ = member(&section, "member", base, &mut Vec::new(), cx);
@@ -69,7 +69,7 @@ pub fn read(file: FileId, block: &Block, base: &Declared, cx: &mut Cx) -> Group 
         };
     }
     let Some(elements) = elements(&section, cx) else {
-        // The rest of it may be wrong as well.
+        // Check the rest of the body too, because it may have more errors.
         cx.scope.each = Some(Each::Unknown);
         section.expect(cx);
         let _ = member(&section, label, base, &mut Vec::new(), cx);
@@ -93,11 +93,11 @@ pub fn read(file: FileId, block: &Block, base: &Declared, cx: &mut Cx) -> Group 
     Group { members, names, is_broken }
 }
 
-/// What `for_each` goes through: a map, or a set or list of strings.
+/// Evaluates `for_each`, which must be a map or a set of strings.
 fn elements(section: &Section, cx: &mut Cx) -> Option<Vec<(String, Value)>> {
     let errors = cx.reports.count();
     let Some(Placed { value, site }) = section.plain_value("for_each", cx) else {
-        // What could not be evaluated was reported where it failed.
+        // Evaluation errors were already reported.
         let is_null = |cx: &mut Cx| {
             section.expression("for_each").is_some_and(|given| cx.eval(section.file, given) == Ok(Value::Null))
         };
@@ -105,7 +105,7 @@ fn elements(section: &Section, cx: &mut Cx) -> Option<Vec<(String, Value)>> {
             wrong_type(
                 section.site_of_attribute("for_each"),
                 "for_each",
-                "a map, or a set of strings",
+                "a map or a set of strings",
                 &Value::Null,
                 cx,
             );
@@ -115,9 +115,11 @@ fn elements(section: &Section, cx: &mut Cx) -> Option<Vec<(String, Value)>> {
     let elements: Option<Vec<(String, Value)>> = match &value {
         Value::Map(items, _) => Some(items.iter().map(|(key, value)| (key.clone(), value.clone())).collect()),
         Value::List(items, _) | Value::Set(items) if items.iter().any(|item| matches!(item, Value::Map(..))) => {
-            let detail =
-                format!("Members need names: write {{ for one in {} : one.name => one }}.", of_names(site, cx));
-            cx.reports.error(SpecRule::Type, site, "Wrong type", detail);
+            let detail = format!(
+                "for_each needs keys to name the members. Use {{ for m in {} : m.name => m }}.",
+                of_names(site, cx)
+            );
+            cx.reports.error(SpecRule::Type, site, "Invalid for_each argument", detail);
             return None;
         }
         Value::Set(items) => {
@@ -125,27 +127,27 @@ fn elements(section: &Section, cx: &mut Cx) -> Option<Vec<(String, Value)>> {
             items.iter().map(each).collect()
         }
         Value::List(..) => {
-            let detail = "A list has no keys to name members by: use toset([…]), or a map { name = address }.";
-            cx.reports.error(SpecRule::Type, site, "Wrong type", detail);
+            let detail = "A list has no keys to name the members. Use toset([…]) or a map such as { name = address }.";
+            cx.reports.error(SpecRule::Type, site, "Invalid for_each argument", detail);
             return None;
         }
         _ => None,
     };
     match elements {
         Some(elements) if elements.len() > MOST_MEMBERS => {
-            let detail = format!("for_each has {} elements; {MOST_MEMBERS} are allowed.", elements.len());
+            let detail = format!("for_each has {} elements, but the limit is {MOST_MEMBERS}.", elements.len());
             cx.reports.error(SpecRule::Limits, site, "Too many members", detail);
             None
         }
         None => {
-            wrong_type(site, "for_each", "a map, or a set of strings", &value, cx);
+            wrong_type(site, "for_each", "a map or a set of strings", &value, cx);
             None
         }
         elements => elements,
     }
 }
 
-/// What stands there, where it is a name.
+/// Returns the source text at `site` if it is a simple reference, and otherwise "…".
 fn of_names(site: Site, cx: &Cx) -> String {
     let written = cx.sources.written(site);
     let inner = written.strip_prefix("toset(").and_then(|rest| rest.strip_suffix(')')).unwrap_or(written);
@@ -153,7 +155,7 @@ fn of_names(site: Site, cx: &Cx) -> String {
     if is_name { inner.to_owned() } else { "…".to_owned() }
 }
 
-/// `names`: takes what it is called, whatever else is wrong with it.
+/// Decodes one member. Its name is added to `names` even if it has other errors.
 fn member(
     section: &Section,
     usual_name: &str,
@@ -167,7 +169,7 @@ fn member(
     let address = section.text("address", cx).and_then(|given| match address::host(&given.value) {
         Ok(value) => Some(Placed { value, site: given.site }),
         Err(why) => {
-            cx.reports.error(SpecRule::Value, given.site, "Bad address", why);
+            cx.reports.error(SpecRule::Value, given.site, "Invalid address", why);
             None
         }
     });
@@ -183,7 +185,7 @@ fn member(
     let mut endpoint = |attribute: &str, url: &Option<Placed<EndpointUrl>>, port| match url {
         Some(url) => (url.value.endpoint.clone(), url.site),
         None if is_null(section, attribute, cx) => (address::with_port(&address.value, port), address.site),
-        // What is declared is wrong, and may be anywhere: nobody else is there.
+        // The declared URL is invalid, so use a unique placeholder that cannot conflict with another member.
         None => (format!("{attribute} of {}", name.value), address.site),
     };
     let (client_endpoint, client_site) = endpoint("client_url", &client, CLIENT_PORT);
@@ -210,7 +212,7 @@ fn member(
 
 fn name(section: &Section, usual: &str, cx: &mut Cx) -> Option<Placed<MemberName>> {
     let errors = cx.reports.count();
-    let declared = section.parsed("name", SpecRule::Name, "Bad member name", cx);
+    let declared = section.parsed("name", SpecRule::Name, "Invalid member name", cx);
     if declared.is_some() || cx.reports.count() > errors {
         return declared;
     }
@@ -218,13 +220,13 @@ fn name(section: &Section, usual: &str, cx: &mut Cx) -> Option<Placed<MemberName
         Ok(value) => Some(Placed { value, site: section.site }),
         Err(error) => {
             let detail = format!("{}: {}", text::quoted(usual), sentence(&crate::units::NameError::to_string(&error)));
-            cx.reports.error(SpecRule::Name, section.site, "Bad member name", detail);
+            cx.reports.error(SpecRule::Name, section.site, "Invalid member name", detail);
             None
         }
     }
 }
 
-/// Whether an attribute is left to its default.
+/// Returns whether an attribute is unset or null.
 fn is_null(section: &Section, name: &str, cx: &mut Cx) -> bool {
     section.expression(name).is_none_or(|expression| cx.eval(section.file, expression) == Ok(Value::Null))
 }
@@ -234,7 +236,7 @@ fn url(section: &Section, name: &str, cx: &mut Cx) -> Option<Placed<EndpointUrl>
     match address::endpoint_url(&value, if name == "peer_url" { 2380 } else { 2379 }) {
         Ok(value) => Some(Placed { value, site }),
         Err(why) => {
-            cx.reports.error(SpecRule::Value, site, format!("Bad {name}"), why);
+            cx.reports.error(SpecRule::Value, site, format!("Invalid {name}"), why);
             None
         }
     }

@@ -1,4 +1,4 @@
-//! The blocks of a spec: each file reads one, checks it, and gives the part of the model it stands for.
+//! The blocks of a spec. Each module decodes and validates one block and returns its part of the model.
 
 mod address;
 mod client;
@@ -16,7 +16,7 @@ mod tool;
 
 use super::section::Known;
 
-/// The blocks of a cluster, as they are opened, with what they hold.
+/// The header and schema of each block in a cluster.
 const HOLDERS: [(&str, &Known); 10] = [
     ("member \"NAME\"", &member::KNOWN),
     ("rollout", &policies::ROLLOUT),
@@ -30,13 +30,13 @@ const HOLDERS: [(&str, &Known); 10] = [
     ("cluster \"NAME\"", &cluster::KNOWN),
 ];
 
-/// Attributes that mean something else in each block that has them.
+/// Attributes whose meaning differs from block to block.
 const OF_EACH: [&str; 16] = [
     "address", "ca", "cert", "dir", "enabled", "host", "keep", "key", "name", "password", "port", "settings", "sha256",
     "to", "url", "verify",
 ];
 
-/// The blocks that an attribute of this name belongs in.
+/// Returns the headers of the blocks that accept this attribute.
 pub fn holders(attribute: &str) -> impl Iterator<Item = &'static str> {
     let has = move |known: &Known| known.attributes.contains(&attribute) && !OF_EACH.contains(&attribute);
     HOLDERS.iter().filter(move |(_, known)| has(known)).map(|(opening, _)| *opening)

@@ -1,4 +1,4 @@
-//! `rollout`, `backup` and `rollback_points`: how careful to be, and for how long.
+//! The `rollout`, `backup` and `rollback_points` blocks: safety settings and timeouts.
 
 use std::path::{Path, PathBuf};
 
@@ -42,7 +42,7 @@ pub const ROLLOUT: Known = Known {
 const SLO: Known = Known { attributes: &["max_stall"], blocks: &[] };
 pub const BACKUP: Known = Known { attributes: &["to", "keep", "verify"], blocks: &[] };
 pub const ROLLBACK_POINTS: Known = Known { attributes: &["enabled", "max_size"], blocks: &[] };
-/// Tries a second and member: enough to see a short stall, too few to be felt.
+/// The maximum probes per second per member: enough to detect a short stall without adding noticeable load.
 const MOST_RATE: u64 = 20;
 const KEEP: u32 = 7;
 const MOST_KEPT: u64 = 10_000;
@@ -115,22 +115,22 @@ fn availability(file: FileId, section: &Section, cx: &mut Cx) -> Availability {
     let site = slo.site_of_attribute("max_stall");
     let least = read.pause() * 2;
     if read.probe == Probe::Off {
-        let detail =
-            "With availability = \"off\" nobody is asked, and no stall would be seen. Take one of the two out.";
-        cx.reports.error(SpecRule::NoEffect, site, "Nothing to hold it against", detail.to_owned());
+        let detail = "With availability = \"off\", members are not probed, so no stall can be detected. Remove one of the two \
+             settings.";
+        cx.reports.error(SpecRule::NoEffect, site, "max_stall requires availability probes", detail.to_owned());
     } else if bound.duration() < least {
         let detail = format!(
-            "Each member is asked {} times a second: what is shorter than two pauses, {}, is no stall. Write a longer \
-             max_stall, or a higher availability_rate (at most {MOST_RATE}).",
+            "Each member is probed {} times per second, so a stall shorter than two probe intervals ({}) cannot be \
+             detected. Increase max_stall or availability_rate (at most {MOST_RATE}).",
             read.rate,
             Span::from(least)
         );
-        cx.reports.error(SpecRule::NoEffect, site, "Shorter than can be seen", detail);
+        cx.reports.error(SpecRule::NoEffect, site, "max_stall is too short", detail);
     }
     read
 }
 
-/// Where backups go, unless the spec says otherwise.
+/// Returns the default backup directory.
 #[must_use]
 pub fn default_backup_dir(state_dir: &Path) -> PathBuf {
     state_dir.join(BACKUP_DIR)
@@ -157,16 +157,17 @@ fn backup_dir(section: &Section, cx: &mut Cx) -> Option<PathBuf> {
     let shown = text::quoted(&value);
     let folder = match value.strip_prefix("file://") {
         Some(path) if path.starts_with('/') => Ok(path),
-        Some(_) => Err(format!("{shown} is not absolute: file:// is followed by an absolute path.")),
-        None if value.contains("://") => {
-            Err(format!("{shown}: backups go to a folder on this machine, file:// or a path."))
-        }
+        Some(_) => Err(format!("{shown} is not absolute. file:// must be followed by an absolute path.")),
+        None if value.contains("://") => Err(format!(
+            "{shown} is not supported. Backups are stored in a directory on this machine, given as a path or a \
+                 file:// URL."
+        )),
         None => Ok(value.as_str()),
     };
     match folder.and_then(|folder| paths::resolve(folder, cx.dir, cx.home.as_deref())) {
         Ok(path) => Some(path),
         Err(why) => {
-            cx.reports.error(SpecRule::Value, site, "Bad place for backups", why);
+            cx.reports.error(SpecRule::Value, site, "Invalid backup location", why);
             None
         }
     }
@@ -190,14 +191,14 @@ pub fn toggle(section: &Section, name: &str, cx: &mut Cx) -> Option<Toggle> {
 }
 
 fn span(section: &Section, name: &str, cx: &mut Cx) -> Option<Span> {
-    section.parsed(name, SpecRule::Value, "Not a span of time", cx).map(|span| span.value)
+    section.parsed(name, SpecRule::Value, "Invalid duration", cx).map(|span| span.value)
 }
 
-/// A span that something is waited for: without any, nothing could ever succeed.
+/// Reads a timeout. Zero is rejected, because nothing could ever succeed within it.
 pub fn wait(section: &Section, name: &str, cx: &mut Cx) -> Option<Span> {
-    let Placed { value, site } = section.parsed::<Span>(name, SpecRule::Value, "Not a span of time", cx)?;
+    let Placed { value, site } = section.parsed::<Span>(name, SpecRule::Value, "Invalid duration", cx)?;
     if value.is_zero() {
-        cx.reports.error(SpecRule::Value, site, "No time at all", format!("{name} must be longer than 0."));
+        cx.reports.error(SpecRule::Value, site, "Zero timeout", format!("{name} must be greater than 0."));
         return None;
     }
     Some(value)

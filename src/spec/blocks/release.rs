@@ -1,4 +1,4 @@
-//! `release` blocks: where releases of etcd come from.
+//! `release` blocks: where to get etcd releases.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +14,7 @@ use super::super::value::Value;
 use crate::units::{Sha256, Version};
 
 pub const KNOWN: Known = Known { attributes: &["url", "sha256", "sha256sums"], blocks: &[] };
-/// Names that stand for what is wanted of a release, filled in when one is fetched.
+/// The template names that are filled in when a release is fetched.
 const NAMES: [&str; 3] = ["version", "arch", "os"];
 
 pub fn read(file: FileId, block: &Block, version: Option<&Version>, cx: &mut Cx) -> Option<ReleaseSource> {
@@ -23,8 +23,8 @@ pub fn read(file: FileId, block: &Block, version: Option<&Version>, cx: &mut Cx)
         cx.reports.error(
             SpecRule::Label,
             section.site,
-            "Label on release",
-            "A release block has no label: release { url = … }.",
+            "Extraneous label for release",
+            "A release block takes no labels: release { url = … }.",
         );
     }
     let mark = cx.scope.mark();
@@ -51,20 +51,21 @@ pub fn read(file: FileId, block: &Block, version: Option<&Version>, cx: &mut Cx)
     }
     let Placed { value: url, site } = url?;
     if url.starts_with("http://") && !pinned {
-        let detail = "Over plain http anybody on the way can change what arrives. Use https, or pin sha256.";
-        cx.reports.error(SpecRule::Release, site, "Release without a checksum", detail);
+        let detail = "A download over plain http can be modified in transit. Use https, or pin sha256.";
+        cx.reports.error(SpecRule::Release, site, "Missing release checksum", detail);
     }
     if !NAMES.iter().any(|name| url.contains(&UrlSource::placeholder(name))) {
-        let detail = "It holds neither ${version} nor ${arch}: it serves one release only.";
+        let detail = "The URL contains neither ${version} nor ${arch}, so it can serve only one release.";
         cx.reports.warning(SpecRule::Release, Some(site), "The URL is the same for every version", detail);
     }
     Some(ReleaseSource::Url(UrlSource { url, sha256, sha256sums }))
 }
 
-/// Says so where a URL is not the same text for every release, with the names filled in: they are when a release is fetched, and until
-/// then no condition and no function can look at them.
+/// Reports a URL that uses `version`, `arch` or `os` other than by plain interpolation, and returns whether it did.
+/// These names are filled in only when a release is fetched, so conditions and functions cannot inspect them.
 fn looks_at_a_name(section: &Section, attribute: &str, version: Option<&Version>, cx: &mut Cx) -> bool {
-    // Any two versions and architectures: it is about the text alone. The declared one is what a condition would name.
+    // Any two versions and architectures work, because only the text is compared. Include the declared version, because
+    // a condition would most likely test for it.
     let (any, other) = (Version::new(1, 2, 3), Version::new(4, 5, 6));
     let declared = version.unwrap_or(&any);
     let releases = [(declared, "amd64"), (declared, "arm64"), (&other, "amd64")];
@@ -81,7 +82,7 @@ fn looks_at_a_name(section: &Section, attribute: &str, version: Option<&Version>
         }
         let of_release = text(cx);
         cx.scope.unbind_to(mark);
-        // What is wrong for a release as well is told as any mistake.
+        // An error that also occurs with real values is reported later in the normal way.
         let Some((of_release, site)) = of_release else { break };
         let expanded = template.as_ref().map(|(template, _)| UrlSource::expand(template, version, arch, "linux"));
         if expanded.as_ref() != Some(&of_release) {
@@ -90,15 +91,15 @@ fn looks_at_a_name(section: &Section, attribute: &str, version: Option<&Version>
     }
     cx.reports.forget_after(said);
     if let Some(site) = differs {
-        let detail = "version, arch and os are filled in when a release is fetched. They may stand in the text, as in \
-                      etcd-v${version}-linux-${arch}.tar.gz, and no condition, index or function can look at them. Where files \
-                      are called otherwise, serve or link them under names of this form.";
-        cx.reports.error(SpecRule::Value, site, "A name that has no value yet", detail);
+        let detail = "version, arch and os are filled in only when a release is fetched. They can be interpolated, as in \
+             etcd-v${version}-linux-${arch}.tar.gz, but cannot be used in a condition, index or function call. If \
+             your files are named differently, serve or link them under names of this form.";
+        cx.reports.error(SpecRule::Value, site, "Value is not known yet", detail);
     }
     differs.is_some()
 }
 
-/// A URL in which the three names may stand. It goes into plans, so a secret in it is refused.
+/// Reads a URL template. It is stored in plans, so sensitive values are rejected.
 fn template(section: &Section, name: &str, cx: &mut Cx) -> Option<Placed<String>> {
     let Placed { value, site } = section.plain_value(name, cx)?;
     let Some(url) = value.to_text() else {
@@ -112,7 +113,7 @@ fn template(section: &Section, name: &str, cx: &mut Cx) -> Option<Placed<String>
     match check_url(&without_names) {
         Ok(()) => Some(Placed { value: url, site }),
         Err(why) => {
-            cx.reports.error(SpecRule::Value, site, "Bad URL", why);
+            cx.reports.error(SpecRule::Value, site, "Invalid URL", why);
             None
         }
     }
@@ -125,7 +126,8 @@ fn check_url(url: &str) -> Result<(), String> {
             Ok(())
         } else {
             Err(format!(
-                "{shown} is not absolute: write file:// and an absolute path; ${{path.module}} is where the spec is."
+                "{shown} is not absolute. file:// must be followed by an absolute path. Use ${{path.module}} for the \
+                 spec directory."
             ))
         };
     }
@@ -133,18 +135,22 @@ fn check_url(url: &str) -> Result<(), String> {
     let rest = rest.ok_or_else(|| format!("{shown} does not start with https://, http:// or file://."))?;
     let host = rest.split(['/', '?', '#']).next().unwrap_or_default();
     if host.is_empty() {
-        return Err(format!("{shown} names no host."));
+        return Err(format!("{shown} has no host."));
     }
     if host.contains('@') {
-        return Err("It holds a user or password, which would stand in plans and journals. Name a mirror without a login, or a folder: file:///…".to_owned());
+        return Err(
+            "The URL contains a user or password, which would be stored in plans and journals. Use a mirror that \
+             needs no login, or a directory: file:///…"
+                .to_owned(),
+        );
     }
     if rest.contains(char::is_whitespace) {
-        return Err(format!("{shown} holds a space: write %20."));
+        return Err(format!("{shown} contains a space. Encode it as %20."));
     }
     Ok(())
 }
 
-/// `sha256`: a map by version and architecture, or one digest, for the version of the cluster.
+/// Reads `sha256`: a map keyed by version and architecture, or a single digest for the cluster's version.
 fn digests(section: &Section, version: Option<&Version>, cx: &mut Cx) -> BTreeMap<String, Sha256> {
     let mut digests = BTreeMap::new();
     let Some(Placed { value, site }) = section.plain_value("sha256", cx) else { return digests };
@@ -155,7 +161,7 @@ fn digests(section: &Section, version: Option<&Version>, cx: &mut Cx) -> BTreeMa
         return digests;
     }
     let Value::Map(..) = value else {
-        wrong_type(site, "sha256", "a digest, or a map of digests by \"VERSION-ARCH\"", &value, cx);
+        wrong_type(site, "sha256", "a digest or a map of digests keyed by \"VERSION-ARCH\"", &value, cx);
         return digests;
     };
     for (key, Placed { value, site }) in section.map("sha256", cx).unwrap_or_default() {
@@ -166,17 +172,18 @@ fn digests(section: &Section, version: Option<&Version>, cx: &mut Cx) -> BTreeMa
             cx.reports.error(
                 SpecRule::Value,
                 site,
-                "Bad version",
+                "Invalid version",
                 format!("In the key {}: {why}.", text::quoted(&key)),
             );
         } else if !arch_is_plain {
-            let detail = format!("{} is not \"VERSION-ARCH\", such as \"3.2.32-amd64\".", text::quoted(&key));
-            cx.reports.error(SpecRule::Value, site, "Bad key", detail);
+            let detail =
+                format!("{} must have the form \"VERSION-ARCH\", such as \"3.2.32-amd64\".", text::quoted(&key));
+            cx.reports.error(SpecRule::Value, site, "Invalid key", detail);
         }
         match value.to_text() {
             Some(text) => digests.extend(digest(&text, site, cx).map(|digest| (key, digest))),
             None => {
-                wrong_type(site, "a digest", "a string", &value, cx);
+                wrong_type(site, "A digest", "a string", &value, cx);
             }
         }
     }
@@ -187,11 +194,11 @@ fn digest(text: &str, site: Site, cx: &mut Cx) -> Option<Sha256> {
     let digest = text.parse();
     if digest.is_err() {
         let detail = format!(
-            "{} is not a SHA-256 digest: 64 hexadecimal digits; this has {} characters.",
+            "{} is not a valid SHA-256 digest. Expected 64 hexadecimal digits, but got {} characters.",
             text::quoted(text),
             text.chars().count()
         );
-        cx.reports.error(SpecRule::Value, site, "Bad digest", detail);
+        cx.reports.error(SpecRule::Value, site, "Invalid digest", detail);
     }
     digest.ok()
 }

@@ -28,22 +28,26 @@ pub fn default() -> Runtime {
     })
 }
 
-/// After an error: what members may share depends on the kind, so nothing is held against them.
+/// The placeholder runtime after an error. Conflicts between members depend on the runtime type, so it disables those
+/// checks.
 fn unknown() -> Runtime {
     Runtime::Process(Process { dir: String::new() })
 }
 
-/// `all_local`: whether every member is on this machine, so that a path of the spec is a path of the host.
+/// Decodes a `runtime` block. `all_local` is whether every member is on this machine, in which case paths may be
+/// relative to the spec.
 pub fn read(file: FileId, block: &Block, all_local: bool, cx: &mut Cx) -> Runtime {
     let section = Section::of_block(file, block, "runtime block", cx);
     match block.labels.as_slice() {
         [kind] if kind.as_str() == "systemd" => systemd(&section, cx),
         [kind] if kind.as_str() == "process" => process(&section, all_local, cx),
         [kind] => {
-            let detail =
-                format!("There is no runtime {}. There are \"systemd\" and \"process\".", text::quoted(kind.as_str()));
-            cx.reports.error(SpecRule::UnknownSetting, section.site, "Unknown kind of runtime", detail);
-            // What is in it may be wrong as well.
+            let detail = format!(
+                "The runtime type {} is not supported. Use \"systemd\" or \"process\".",
+                text::quoted(kind.as_str())
+            );
+            cx.reports.error(SpecRule::UnknownSetting, section.site, "Unsupported runtime type", detail);
+            // Check the body too, because it may have more errors.
             match text::did_you_mean(kind.as_str(), ["systemd", "process"]) {
                 Some("systemd") => systemd(&section, cx),
                 Some(_) => process(&section, all_local, cx),
@@ -52,8 +56,8 @@ pub fn read(file: FileId, block: &Block, all_local: bool, cx: &mut Cx) -> Runtim
         }
         _ => {
             let detail = "Write runtime \"systemd\" { … } or runtime \"process\" { … }.";
-            cx.reports.error(SpecRule::Label, section.site, "Runtime without a kind", detail);
-            // What is in it may be wrong as well.
+            cx.reports.error(SpecRule::Label, section.site, "Missing runtime type", detail);
+            // Check the body too, because it may have more errors.
             let _ = match section.knowing(&PROCESS).has("dir") {
                 true => process(&section, all_local, cx),
                 false => systemd(&section, cx),
@@ -71,11 +75,14 @@ fn systemd(section: &Section, cx: &mut Cx) -> Runtime {
     let user = section.text("user", cx).and_then(|user| check_user(user, cx)).unwrap_or_else(|| USER.to_owned());
     for name in ["bin_dir", "user"] {
         if adopted && section.has(name) {
-            let detail = format!("With adopt = true the unit says it: {name} is for members that quorate creates.");
+            let detail = format!(
+                "{name} applies only to members that quorate creates. With adopt = true, the existing unit \
+                 determines it."
+            );
             cx.reports.warning(
                 SpecRule::NoEffect,
                 Some(section.site_of_attribute(name)),
-                format!("{name} is not used"),
+                format!("{name} is ignored"),
                 detail,
             );
         }
@@ -85,25 +92,25 @@ fn systemd(section: &Section, cx: &mut Cx) -> Runtime {
     Runtime::Systemd(Systemd { unit, ownership, bin_dir, user, store_dir })
 }
 
-/// The name of a unit, with its `.service`.
+/// Reads a unit name, and appends `.service` if it is missing.
 pub fn unit(section: &Section, cx: &mut Cx) -> Option<Placed<String>> {
     let Placed { value, site } = section.text("unit", cx)?;
     let plain = |c: char| c.is_ascii_alphanumeric() || ":-_.\\@".contains(c);
     let shown = text::quoted(&value);
     let why = if value.is_empty() || !value.chars().all(plain) || value.starts_with(['-', '.']) {
-        Some(format!("{shown} cannot be the name of a unit: letters, digits, \"-\", \"_\", \".\", \"@\" and \":\"."))
+        Some(format!("{shown} is not a valid unit name. Use letters, digits, \"-\", \"_\", \".\", \"@\" and \":\"."))
     } else if value.len() > LONGEST_UNIT {
-        Some(format!("A unit's name has at most {LONGEST_UNIT} characters."))
+        Some(format!("A unit name can be at most {LONGEST_UNIT} characters long."))
     } else if value.contains("@.") || value.ends_with('@') {
-        Some(format!("{shown} is a template: name one instance, such as \"etcd@main.service\"."))
+        Some(format!("{shown} is a template unit. Specify an instance, such as \"etcd@main.service\"."))
     } else {
         let other = ["socket", "timer", "target", "mount", "path", "slice", "scope", "device", "swap", "automount"];
         let suffix = value.rsplit_once('.').map(|(_, suffix)| suffix).filter(|suffix| other.contains(suffix));
-        suffix.map(|suffix| format!("{shown} is a {suffix}: name the service that runs etcd."))
+        suffix.map(|suffix| format!("{shown} is a {suffix} unit. Specify the service unit that runs etcd."))
     };
     match why {
         Some(why) => {
-            cx.reports.error(SpecRule::Name, site, "Bad unit name", why);
+            cx.reports.error(SpecRule::Name, site, "Invalid unit name", why);
             None
         }
         None if value.ends_with(".service") => Some(Placed { value, site }),
@@ -111,7 +118,7 @@ pub fn unit(section: &Section, cx: &mut Cx) -> Option<Placed<String>> {
     }
 }
 
-/// The rule of `useradd`.
+/// Validates a user name by the rules of `useradd`.
 fn check_user(user: Placed<String>, cx: &mut Cx) -> Option<String> {
     let Placed { value, site } = user;
     let starts_well = value.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_');
@@ -120,10 +127,11 @@ fn check_user(user: Placed<String>, cx: &mut Cx) -> Option<String> {
         return Some(value);
     }
     let detail = format!(
-        "{} cannot be the name of an account: at most {LONGEST_USER} letters, digits, \"-\" and \"_\", starting with a letter.",
+        "{} is not a valid user name. Use at most {LONGEST_USER} letters, digits, \"-\" and \"_\", starting with a \
+         letter.",
         text::quoted(&value)
     );
-    cx.reports.error(SpecRule::Name, site, "Bad user name", detail);
+    cx.reports.error(SpecRule::Name, site, "Invalid user name", detail);
     None
 }
 
@@ -138,8 +146,8 @@ fn process(section: &Section, all_local: bool, cx: &mut Cx) -> Runtime {
     if let Some(dir) = &dir
         && let Err(why) = paths::check_host_path(dir)
     {
-        // A relative one that leads upwards: the path is made absolute, but ".." is kept.
-        cx.reports.error(SpecRule::Value, section.site_of_attribute("dir"), "Not a path on a host", why);
+        // A relative path to a parent directory is made absolute but keeps its "..".
+        cx.reports.error(SpecRule::Value, section.site_of_attribute("dir"), "Invalid host path", why);
     }
     Runtime::Process(Process { dir: dir.unwrap_or_default() })
 }

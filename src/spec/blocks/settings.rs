@@ -1,4 +1,4 @@
-//! `settings`: options of etcd that are declared, as etcd reads them.
+//! `settings`: the declared etcd options, in the form that etcd reads.
 
 use std::collections::BTreeMap;
 
@@ -13,38 +13,41 @@ use super::super::text;
 use super::super::value::Value;
 use crate::units::Version;
 
-/// What the spec says elsewhere, or what must not be said: with which words to put it.
+/// The options that are not allowed in `settings`, because the spec sets them elsewhere or must never set them, each
+/// with a hint.
 const ELSEWHERE: &[(&str, &str)] = &[
-    ("name", "The name of a member block is the member's name."),
+    ("name", "The label of a member block sets the member's name."),
     ("data-dir", "Set data_dir in the member block."),
     ("listen-client-urls", "Set client_url in the member block."),
     ("advertise-client-urls", "Set client_url in the member block."),
     ("listen-peer-urls", "Set peer_url in the member block."),
     ("initial-advertise-peer-urls", "Set peer_url in the member block."),
-    ("initial-cluster", "It follows from the member blocks."),
-    ("initial-cluster-state", "Quorate knows whether a member is new."),
-    ("initial-cluster-token", "Quorate makes one for each cluster that it creates."),
-    ("config-file", "Declare the options themselves here; a member that is adopted keeps its file."),
-    ("discovery", "The member blocks say who is in the cluster."),
-    ("discovery-srv", "The member blocks say who is in the cluster."),
-    ("force-new-cluster", "It makes a new cluster of one member out of an old one: never in a spec."),
+    ("initial-cluster", "Quorate derives it from the member blocks."),
+    ("initial-cluster-state", "Quorate sets it according to whether the member is new."),
+    ("initial-cluster-token", "Quorate generates a token for each cluster that it creates."),
+    ("config-file", "Set the individual options in settings. An adopted member keeps its config file."),
+    ("discovery", "The member blocks define the cluster's membership."),
+    ("discovery-srv", "The member blocks define the cluster's membership."),
+    ("force-new-cluster", "It turns an existing member into a new single-member cluster, so a spec must never set it."),
     ("proxy", "Quorate manages members, not proxies."),
     ("version", "Set version in the cluster block."),
 ];
 const LONGEST_VALUE: usize = 4096;
 
-/// Whether an option of etcd is none that `settings` may hold: the spec says it elsewhere, or must not say it.
+/// Returns whether an etcd option is not allowed in `settings`, because the spec sets it elsewhere or must never set
+/// it.
 #[must_use]
 pub fn is_said_elsewhere(option: &str) -> bool {
     said_elsewhere(option).is_some()
 }
 
-/// How the spec says what such an option would.
+/// Returns the hint for an option that is not allowed in `settings`.
 pub fn said_elsewhere(option: &str) -> Option<&'static str> {
     ELSEWHERE.iter().find(|(name, _)| *name == option).map(|(_, instead)| *instead)
 }
 
-/// `version`: the declared one. `is_managed`: quorate makes the members.
+/// Reads and validates `settings`. `version` is the declared version, and `is_managed` is whether quorate creates the
+/// members.
 pub fn read(
     section: &Section,
     version: Option<&Version>,
@@ -64,15 +67,17 @@ pub fn read(
         match flag_text(&value) {
             Ok(None) => {}
             Ok(Some(text)) if text.len() > LONGEST_VALUE => {
-                let detail = format!("{key} has {} bytes; {LONGEST_VALUE} are allowed.", text.len());
+                let detail = format!("{key} is {} bytes long, but the limit is {LONGEST_VALUE}.", text.len());
                 cx.reports.error(SpecRule::Limits, site, "Value too long", detail);
             }
             Ok(Some(text)) => {
                 let text = known.unwrap_or(Takes::Text).normalize(&key, text);
                 if let Some(needed) = known.and_then(|takes| takes.refuses(&text)) {
-                    let detail =
-                        format!("{key} is {needed}; this is {}. Etcd would not start with it.", text::quoted(&text));
-                    cx.reports.error(SpecRule::Type, site, "Wrong type", detail);
+                    let detail = format!(
+                        "{key} must be {needed}, but got {}. etcd would not start with this value.",
+                        text::quoted(&text)
+                    );
+                    cx.reports.error(SpecRule::Type, site, "Incorrect value type", detail);
                     continue;
                 }
                 if check_characters(site, &key, &text, cx).is_ok() {
@@ -81,18 +86,18 @@ pub fn read(
                 }
             }
             Err(why) => {
-                cx.reports.error(SpecRule::Type, site, "Wrong type", format!("{key}: {why}"));
+                cx.reports.error(SpecRule::Type, site, "Incorrect value type", format!("{key}: {why}"));
             }
         }
     }
     let unfit = version.zip(cx.names.unfit).map(|(version, unfit)| unfit(&settings, version));
     for UnfitSetting { option, is_value, is_obsolete, detail } in unfit.unwrap_or_default() {
         let (rule, summary) = match is_value {
-            true => (SpecRule::Value, "Value that etcd refuses"),
-            false => (SpecRule::UnknownSetting, "Option of another version"),
+            true => (SpecRule::Value, "Invalid value for etcd option"),
+            false => (SpecRule::UnknownSetting, "Option not supported by this etcd version"),
         };
         let Some(site) = sites.get(&option) else { continue };
-        // A plan ignores it for members that exist, but cannot create a member with it.
+        // A plan ignores it for existing members, but cannot create a member with it.
         if is_obsolete && !is_managed && policy == SettingsPolicy::Rewrite {
             cx.reports.warning(rule, Some(*site), summary, detail);
         } else {
@@ -102,19 +107,19 @@ pub fn read(
     settings
 }
 
-/// Whether an option that no version of etcd has may stand. Members of somebody else may run a build of its own: a plan looks whether they
-/// have it.
+/// Reports an option that no etcd version has, and returns whether to keep it. Adopted members may run a custom build,
+/// so the plan checks whether they have it.
 fn may_be_unknown(key: &str, site: Site, is_managed: bool, cx: &mut Cx) -> bool {
-    let said = format!("No version of etcd has an option {}.", text::quoted(key));
+    let said = format!("No version of etcd has an option named {}.", text::quoted(key));
     let near = text::did_you_mean(key, cx.names.options.iter().map(|option| option.name.as_str()));
-    let summary = "Unknown option of etcd";
+    let summary = "Unknown etcd option";
     if let Some(near) = near {
         cx.reports.error(SpecRule::UnknownSetting, site, summary, format!("{said} Did you mean {near}?"));
     } else if is_managed {
-        let detail = format!("{said} A member that is made with it does not start: correct its name, or take it out.");
+        let detail = format!("{said} A member created with it would not start. Correct the name or remove it.");
         cx.reports.error(SpecRule::UnknownSetting, site, summary, detail);
     } else if cx.names.unfit.is_some() {
-        let detail = format!("{said} A plan takes it only where members run with it already.");
+        let detail = format!("{said} A plan accepts it only if the members already run with it.");
         cx.reports.warning(SpecRule::UnknownSetting, Some(site), summary, detail);
         return true;
     } else {
@@ -125,7 +130,7 @@ fn may_be_unknown(key: &str, site: Site, is_managed: bool, cx: &mut Cx) -> bool 
 
 fn check_key(key: &str) -> Result<(), (&'static str, String)> {
     if let Some(instead) = said_elsewhere(key) {
-        return Err(("Not a setting", format!("{key} is not declared in settings. {instead}")));
+        return Err(("Unsupported setting", format!("{key} is not allowed in settings. {instead}")));
     }
     let plain = |key: &str| {
         key.starts_with(|c: char| c.is_ascii_lowercase())
@@ -137,7 +142,10 @@ fn check_key(key: &str) -> Result<(), (&'static str, String)> {
     }
     let shown = text::quoted(key);
     if key.to_ascii_uppercase().starts_with("ETCDCTL_") {
-        return Err(("Not a setting", format!("{shown} is a variable of etcdctl, and not of members: take it out.")));
+        return Err((
+            "Unsupported setting",
+            format!("{shown} is an environment variable of etcdctl, not an etcd option. Remove it."),
+        ));
     }
     let lower = in_dashes(key);
     let without = lower.trim_start_matches('-').strip_prefix("etcd-").unwrap_or(lower.trim_start_matches('-'));
@@ -146,10 +154,15 @@ fn check_key(key: &str) -> Result<(), (&'static str, String)> {
         None if plain(without) => format!(" Write {}.", text::quoted(without)),
         None => String::new(),
     };
-    Err(("Bad name of a setting", format!("{shown} is no option of etcd: lower case letters, digits and \"-\".{hint}")))
+    Err((
+        "Invalid setting name",
+        format!(
+            "{shown} is not a valid option name. Option names consist of lowercase letters, digits and \"-\".{hint}"
+        ),
+    ))
 }
 
-/// `quotaBackendBytes`, `QUOTA_BACKEND_BYTES` and others as etcd has them.
+/// Converts names such as `quotaBackendBytes` and `QUOTA_BACKEND_BYTES` to etcd's kebab case.
 fn in_dashes(key: &str) -> String {
     let mut name = String::new();
     let mut is_behind_small = false;
@@ -163,20 +176,18 @@ fn in_dashes(key: &str) -> String {
     name
 }
 
-/// A value as etcd reads it; null for "not declared".
+/// Formats a value as etcd reads it. Returns `None` for null, which means unset.
 fn flag_text(value: &Value) -> Result<Option<String>, String> {
     match value {
         Value::Null => Ok(None),
         Value::List(items, _) | Value::Set(items) => {
             let mut texts = Vec::new();
             for item in items {
-                let text =
-                    item.to_text().ok_or_else(|| format!("a list here holds strings; this is {}.", item.show()))?;
+                let text = item
+                    .to_text()
+                    .ok_or_else(|| format!("every element must be a string, but got {}.", item.show()))?;
                 if text.contains(',') {
-                    return Err(format!(
-                        "{} holds a comma, which separates the elements of a list.",
-                        text::quoted(&text)
-                    ));
+                    return Err(format!("{} contains a comma, which is the list separator.", text::quoted(&text)));
                 }
                 texts.push(text);
             }
@@ -185,6 +196,6 @@ fn flag_text(value: &Value) -> Result<Option<String>, String> {
         other => other
             .to_text()
             .map(Some)
-            .ok_or_else(|| format!("a string, number, bool or list is needed; this is {}.", other.show())),
+            .ok_or_else(|| format!("expected a string, number, bool or list, but got {}.", other.show())),
     }
 }

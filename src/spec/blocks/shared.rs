@@ -1,4 +1,4 @@
-//! What members of two clusters may not share. (What those of one may not is with the cluster.)
+//! Checks for conflicts between members of different clusters. Conflicts within a cluster are checked in `cluster`.
 
 use std::collections::BTreeMap;
 
@@ -9,15 +9,15 @@ use super::super::source::Site;
 use super::member;
 use crate::units::{ClusterName, MemberName};
 
-/// Where a member answers its clients.
+/// The client endpoint that a member uses.
 pub struct Taken {
     member: MemberName,
     endpoint: String,
-    /// The port follows from the spec: it names it, or quorate sets up the member.
+    /// Whether the port is known, because the spec sets it or quorate creates the member.
     is_certain: bool,
-    /// The unit that runs it; empty for plain processes.
+    /// The member's systemd unit. Empty for the process runtime.
     unit: String,
-    /// How its host is reached: the same address may stand for two hosts behind two gateways.
+    /// The connection to its host. The same address can refer to different hosts behind different gateways.
     connection: Connection,
     site: Site,
 }
@@ -41,7 +41,8 @@ impl Taken {
         }
     }
 
-    /// Adopted units of two names may well listen on two ports that the spec leaves to them.
+    /// Returns whether both use the same port on the same host. Adopted units with different names may listen on
+    /// different ports that the spec does not set.
     fn is_same(&self, other: &Self) -> bool {
         let host = |connection: &Connection| match connection {
             Connection::Local { .. } => None,
@@ -52,7 +53,8 @@ impl Taken {
     }
 }
 
-/// A cluster that was copied, with the addresses of the first: its plan would change the other one.
+/// Reports endpoints that two clusters share. This happens when a cluster block is copied with its addresses, and the
+/// copy's plan would then change the original.
 pub fn compare(clusters: &[(ClusterName, Vec<Taken>)], cx: &mut Cx) {
     let mut seen: BTreeMap<&str, Vec<(&ClusterName, &Taken)>> = BTreeMap::new();
     for (cluster, members) in clusters {
@@ -61,13 +63,14 @@ pub fn compare(clusters: &[(ClusterName, Vec<Taken>)], cx: &mut Cx) {
             if let Some((other, first)) = others.iter().find(|(other, first)| *other != cluster && first.is_same(taken))
             {
                 let detail = format!(
-                    "Members {} of cluster {other} ({}) and {} of {cluster} would both be at {}. Each cluster has its own.",
+                    "Member {} of cluster {other} ({}) and member {} of cluster {cluster} would both use {}. Each \
+                     cluster needs its own addresses.",
                     first.member,
                     cx.sources.line_seen_from(taken.site.file, first.site),
                     taken.member,
                     taken.endpoint
                 );
-                cx.reports.error(SpecRule::Hosts, taken.site, "Address of another cluster", detail);
+                cx.reports.error(SpecRule::Hosts, taken.site, "Address used by another cluster", detail);
             }
             others.push((cluster, taken));
         }

@@ -1,4 +1,4 @@
-//! The `quorate` block: which quorate may read this spec, where it keeps its state, and whose knowledge it goes by.
+//! The `quorate` block: the required version of quorate, the state location, and custom modules.
 
 use std::path::{Path, PathBuf};
 
@@ -14,10 +14,10 @@ use super::paths;
 
 const KNOWN: Known = Known { attributes: &["required_version", "modules"], blocks: &["state"] };
 const STATE: Known = Known { attributes: &["path"], blocks: &[] };
-/// Where state is kept unless the spec says otherwise.
+/// The default state directory.
 const STATE_DIR: &str = ".quorate";
 
-/// Where a spec in this folder keeps state, unless it says otherwise.
+/// Returns the default state directory for the spec in `dir`.
 #[must_use]
 pub fn default_state_dir(dir: &Path) -> PathBuf {
     dir.join(STATE_DIR)
@@ -31,16 +31,16 @@ pub fn read(blocks: &[(FileId, &Block)], cx: &mut Cx) -> ToolSettings {
             cx.reports.error(
                 SpecRule::Duplicate,
                 section.site,
-                "Block given twice",
-                "A spec has one quorate block. Put both together.",
+                "Duplicate block",
+                "A spec can have only one quorate block. Merge them.",
             );
         }
         if !block.labels.is_empty() {
             cx.reports.error(
                 SpecRule::Label,
                 section.site,
-                "Label on quorate",
-                "The quorate block has no label: quorate { … }.",
+                "Extraneous label for quorate",
+                "The quorate block takes no labels: quorate { … }.",
             );
         }
         section.expect(cx);
@@ -48,12 +48,14 @@ pub fn read(blocks: &[(FileId, &Block)], cx: &mut Cx) -> ToolSettings {
             check_version(&value, site, env!("CARGO_PKG_VERSION"), cx);
         }
         if let Some(dir) = paths::on_controller(&section, "modules", cx) {
-            // A name with a slip of the pen would leave what stands there unread.
+            // Otherwise a misspelled path would silently skip the custom modules.
             if !dir.join("etcd").exists() && !dir.join("runtime").exists() {
                 let site = section.site_of_attribute("modules");
-                let why = if dir.is_dir() { "has neither a folder \"etcd\" nor \"runtime\"" } else { "is no folder" };
-                let detail = format!("{} {why}: what quorate reads of your own stands there.", dir.display());
-                cx.reports.error(SpecRule::Value, site, "No folder of modules", detail);
+                let why =
+                    if dir.is_dir() { "has no \"etcd\" or \"runtime\" subdirectory" } else { "is not a directory" };
+                let detail =
+                    format!("{} {why}. Set modules to the directory that contains your custom modules.", dir.display());
+                cx.reports.error(SpecRule::Value, site, "Invalid modules directory", detail);
             }
             settings.modules_dir = Some(dir);
         }
@@ -70,14 +72,14 @@ fn read_state(file: FileId, block: &Block, settings: &mut ToolSettings, cx: &mut
         [kind] if kind.as_str() == "local" => {}
         [kind] => {
             let detail = format!(
-                "There is no state {}. This version of quorate has state \"local\" only.",
+                "The state type {} is not supported. This version of quorate supports only \"local\".",
                 text::quoted(kind.as_str())
             );
-            cx.reports.error(SpecRule::UnknownSetting, section.site, "Unknown kind of state", detail);
+            cx.reports.error(SpecRule::UnknownSetting, section.site, "Unsupported state type", detail);
             return;
         }
         _ => {
-            cx.reports.error(SpecRule::Label, section.site, "State without a kind", "Write state \"local\" { … }.");
+            cx.reports.error(SpecRule::Label, section.site, "Missing state type", "Write state \"local\" { … }.");
         }
     }
     section.expect(cx);
@@ -90,30 +92,32 @@ type Triple = (u64, u64, u64);
 
 fn check_version(constraint: &str, site: Site, running: &str, cx: &mut Cx) {
     let (release, _) = running.split_once(['-', '+']).unwrap_or((running, ""));
-    // The package's own version is three numbers.
+    // The crate's own version always has three numbers.
     let Some((running_version, _)) = numbers(release) else { return };
     for part in constraint.split(',') {
         match allows(part.trim(), running_version) {
             None => {
                 let detail = format!(
-                    "{} is no condition on a version. Write \">= 0.1\", \"~> 0.1.2\" or \">= 0.1, < 1.0\".",
+                    "{} is not a valid version constraint. Use a constraint such as \">= 0.1\", \"~> 0.1.2\" or \">= \
+                     0.1, < 1.0\".",
                     text::quoted(part.trim())
                 );
-                cx.reports.error(SpecRule::Value, site, "Bad required_version", detail);
+                cx.reports.error(SpecRule::Value, site, "Invalid version constraint", detail);
             }
             Some(false) => {
                 let detail = format!(
-                    "This is quorate {running}, and the spec wants {}. Use another quorate, or change required_version.",
+                    "This is quorate {running}, but the spec requires {}. Use a matching version of quorate, or \
+                     change required_version.",
                     text::quoted(part.trim())
                 );
-                cx.reports.error(SpecRule::RequiredVersion, site, "Wrong version of quorate", detail);
+                cx.reports.error(SpecRule::RequiredVersion, site, "Unsupported quorate version", detail);
             }
             Some(true) => {}
         }
     }
 }
 
-/// Whether one condition holds; `None` when it cannot be read.
+/// Returns whether `running` satisfies one constraint, or `None` if the constraint is invalid.
 fn allows(condition: &str, running: Triple) -> Option<bool> {
     let split = condition.find(|c: char| c.is_ascii_digit())?;
     let (operator, version) = condition.split_at(split);
@@ -125,7 +129,7 @@ fn allows(condition: &str, running: Triple) -> Option<bool> {
         ">=" => running >= wanted,
         "<" => running < wanted,
         "<=" => running <= wanted,
-        // The last number that is given may rise, the others may not.
+        // Only the rightmost specified component may increase.
         "~>" => {
             running >= wanted
                 && match count {

@@ -1,6 +1,6 @@
-//! Expressions that may discard a part, and its errors with it: `? :`, `&&`, `||`, `try()` and `can()`.
+//! Expressions that may discard an operand along with its errors: `? :`, `&&`, `||`, `try()` and `can()`.
 //!
-//! An undeclared name or an unknown function is an error even in a discarded part.
+//! An undeclared name or an unknown function is an error even in a discarded operand.
 
 use hcl_edit::expr::{BinaryOp, BinaryOperator, Conditional, Expression, FuncCall};
 
@@ -11,7 +11,7 @@ use super::super::value::Value;
 use super::{Evaluator, Outcome};
 
 impl Evaluator<'_, '_> {
-    /// Evaluates an expression and discards its errors. Fails only when the budget is used up.
+    /// Evaluates an expression and discards its errors. Fails only when the budget is exhausted.
     fn attempt(&mut self, expression: &Expression) -> Result<Option<Value>, Failed> {
         let before = self.cx.reports.count();
         let value = self.eval(expression).ok();
@@ -30,7 +30,7 @@ impl Evaluator<'_, '_> {
         let site = self.site(&conditional.cond_expr);
         let (then, otherwise) = (&conditional.true_expr, &conditional.false_expr);
         let chosen = self.eval(&conditional.cond_expr).and_then(|condition| {
-            let chosen = self.expect_bool(site, &condition, "The condition before ?")?;
+            let chosen = self.expect_bool(site, &condition, "The condition")?;
             Ok((chosen, condition.holds_secret()))
         });
         let (taken, other) = if matches!(chosen, Ok((false, _))) { (otherwise, then) } else { (then, otherwise) };
@@ -45,12 +45,12 @@ impl Evaluator<'_, '_> {
         Ok(value.marked(secret))
     }
 
-    /// Converts the result of a conditional to the type that it has in common with the other result.
+    /// Converts the result of a conditional to the common type of both results.
     fn unify_results(&mut self, value: Value, other: &Value) -> Outcome {
         let (own_type, other_type) = (value.type_name(), other.type_name());
         let converted = match common_type([&value, other]) {
             Some(common) => common.convert(value).ok(),
-            // OpenTofu refuses this, but `settings = var.x ? { a = 1, b = true } : {}` is an ordinary spec.
+            // OpenTofu rejects this, but `settings = var.x ? { a = 1, b = true } : {}` is common in a spec.
             None if own_type == "map" && other_type == "map" => Some(value),
             None => None,
         };
@@ -58,21 +58,21 @@ impl Evaluator<'_, '_> {
             let found = if own_type == other_type {
                 "their elements have no common type".to_owned()
             } else {
-                format!("one is a {own_type} and the other a {other_type}")
+                format!("one is a {own_type} and the other is a {other_type}")
             };
-            let detail = format!("Both results of a conditional must convert to one type, but {found}.");
-            self.error(SpecRule::Type, self.outer, "Inconsistent result types", detail)
+            let detail = format!("The true and false results must have consistent types, but {found}.");
+            self.error(SpecRule::Type, self.outer, "Inconsistent conditional result types", detail)
         })
     }
 
-    /// Either operand can decide the result, and then the other one may fail.
+    /// Evaluates `&&` or `||`. If either operand decides the result, errors in the other are ignored.
     pub(super) fn logic(&mut self, operation: &BinaryOp) -> Outcome {
         let is_and = matches!(operation.operator.value(), BinaryOperator::And);
-        let what = if is_and { "Each side of &&" } else { "Each side of ||" };
+        let what = if is_and { "Each operand of &&" } else { "Each operand of ||" };
         let before = self.cx.reports.count();
         let operands = [&operation.lhs_expr, &operation.rhs_expr];
         let values = operands.map(|operand| self.eval(operand).ok());
-        // As in OpenTofu, null decides an && as false does.
+        // As in OpenTofu, null short-circuits && like false.
         let decides = |value: &Value| value.to_bool() == Some(!is_and) || (is_and && *value == Value::Null);
         let decider = values.iter().position(|value| value.as_ref().is_some_and(decides));
         if decider.is_some() {
@@ -96,7 +96,7 @@ impl Evaluator<'_, '_> {
         results.into_iter().collect()
     }
 
-    /// `try(a, b, …)`: the first argument that evaluates.
+    /// `try(a, b, …)`: returns the first argument that evaluates without errors.
     pub(super) fn try_each(&mut self, call: &FuncCall) -> Outcome {
         self.check_argument_names(call)?;
         for (index, argument) in call.args.iter().enumerate() {
@@ -110,13 +110,13 @@ impl Evaluator<'_, '_> {
                 return Ok(first.marked(secret));
             }
         }
-        let detail = "Every one of its expressions fails. Give it a last one that cannot.";
+        let detail = "No expression succeeded. Add a final argument that cannot fail.";
         Err(self.error(SpecRule::Expression, self.site(call), "try() failed", detail))
     }
 
     pub(super) fn can(&mut self, call: &FuncCall) -> Outcome {
         let Some(argument) = call.args.get(0).filter(|_| call.args.len() == 1) else {
-            let detail = "can() takes one expression.";
+            let detail = "can() takes exactly one argument.";
             return Err(self.error(SpecRule::Expression, self.site(call), "Wrong number of arguments", detail));
         };
         self.check_argument_names(call)?;

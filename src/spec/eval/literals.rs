@@ -1,8 +1,8 @@
-//! The literal text of a template after escapes, `~` markers and the indentation of `<<-` are applied.
+//! Computes the literal text of a template, applying escapes, `~` markers and `<<-` dedenting.
 //!
-//! This works from the source, because the parser neither unescapes nor dedents the text inside `%{ if }` and
-//! `%{ for }`. It follows HCL's reference implementation: a heredoc is split into lines, `~` strips only the line
-//! next to it, and the indentation is measured after that.
+//! This works from the source, because the parser neither unescapes nor dedents the text inside `%{ if }` and `%{ for
+//! }`. It follows HCL's reference implementation: a heredoc is split into lines, `~` strips only the adjacent line, and
+//! the indentation is measured after that.
 
 use std::collections::BTreeMap;
 
@@ -19,10 +19,10 @@ pub enum Quoting {
     IndentedHeredoc,
 }
 
-/// The text of each literal, by its offset in the source.
+/// The text of each literal, keyed by source offset.
 pub type Literals = BTreeMap<usize, String>;
 
-/// A template in source order, without its nesting.
+/// One part of a template that has been flattened in source order.
 enum Part {
     Text {
         offset: usize,
@@ -59,7 +59,7 @@ impl Evaluator<'_, '_> {
                     self.spend(site, source.len() as u64)?;
                     if quoting == Quoting::Quoted {
                         let Some(text) = unescape(literal.value(), source) else {
-                            let detail = r#"A backslash in a string is written twice: "\\"."#;
+                            let detail = r#"To include a backslash in a string, escape it as "\\"."#;
                             return Err(self.error(SpecRule::Syntax, site, "Invalid escape sequence", detail));
                         };
                         parts.push(Part::Text { offset, text });
@@ -91,7 +91,7 @@ impl Evaluator<'_, '_> {
     }
 }
 
-/// A backslash in the parsed text may be an escape that the parser skipped, so such a literal is parsed again.
+/// Reparses a literal that contains a backslash, because the parser may have skipped the escape.
 fn unescape(parsed: &str, source: &str) -> Option<String> {
     if !parsed.contains('\\') {
         return Some(parsed.to_owned());

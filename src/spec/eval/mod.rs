@@ -1,6 +1,6 @@
-//! Expressions to values. In comes the syntax tree with its places and a scope of names; out goes a value, or the
-//! reports say what failed, at the very expression that failed. Work and memory are bounded; nothing here reads the
-//! clock, the environment or the network.
+//! Evaluates expressions. The inputs are a syntax tree with source locations and a scope. The result is a value, or a
+//! diagnostic at the exact expression that failed. Time and memory are limited, and nothing here reads the clock, the
+//! environment or the network.
 
 mod branch;
 mod literals;
@@ -27,28 +27,28 @@ use super::source::{FileId, Site, Sources};
 use super::text;
 use super::value::{MAX_DEPTH, Value};
 
-/// What all expressions of one spec may use together: about the bytes of all values made on the way.
+/// The evaluation budget for a whole spec: roughly the total bytes of all intermediate values.
 const BUDGET: u64 = 64 * 1024 * 1024;
-/// Reading a name or calling a function costs this much besides its value.
+/// The fixed cost of a reference or function call, in addition to the size of its value.
 const STEP: u64 = 16;
 
 pub type Outcome = Result<Value, Failed>;
 
-/// Everything that evaluation needs, and where it reports.
+/// The evaluation context, which also collects diagnostics.
 pub struct Cx<'a> {
     /// The directory of the spec.
     pub dir: &'a Path,
-    /// What `~` stands for in paths of this machine.
+    /// The home directory that `~` expands to in local paths.
     pub home: Option<String>,
     pub sources: &'a Sources,
     pub reports: Reports,
     pub scope: Scope,
-    /// Texts that must not be shown anywhere.
+    /// Strings that must never be shown.
     pub secrets: Vec<String>,
     /// Names of the variables that are declared sensitive.
     pub sensitive: Vec<String>,
     pub names: Names,
-    /// Variables without a value are not known, rather than wrong.
+    /// Whether unset variables are treated as unknown instead of as errors.
     pub unset_is_unknown: bool,
     budget: u64,
 }
@@ -69,14 +69,14 @@ impl<'a> Cx<'a> {
         }
     }
 
-    /// Evaluates an expression of a file.
+    /// Evaluates an expression in `file`.
     pub fn eval(&mut self, file: FileId, expression: &Expression) -> Outcome {
         let whole = self.sources.whole(file);
         Evaluator { cx: self, file, outer: whole, splats: 0 }.eval(expression)
     }
 }
 
-/// The range of an expression, or a place around it.
+/// Returns the location of `node`, or `fallback` if it has none.
 pub fn site_of(file: FileId, node: &impl Span, otherwise: Site) -> Site {
     node.span().map_or(otherwise, |span| Site { file, start: span.start, end: span.end })
 }
@@ -84,9 +84,9 @@ pub fn site_of(file: FileId, node: &impl Span, otherwise: Site) -> Site {
 struct Evaluator<'e, 'a> {
     cx: &'e mut Cx<'a>,
     file: FileId,
-    /// The place of the expression around the one in hand.
+    /// The location of the enclosing expression.
     outer: Site,
-    /// How many `[*]` the expression in hand is inside of: each takes its part of the stack.
+    /// The number of enclosing `[*]` splats. Each one uses stack space.
     splats: usize,
 }
 
@@ -128,15 +128,15 @@ impl Evaluator<'_, '_> {
         }
     }
 
-    /// Takes what a value costs from the budget, and refuses values that are nested too deep.
+    /// Charges the cost of a value to the budget, and rejects values that are nested too deeply.
     fn afford(&mut self, site: Site, value: Value) -> Outcome {
         let (weight, depth) = value.measure();
         if depth > MAX_DEPTH {
             return Err(self.error(
                 SpecRule::Limits,
                 site,
-                "Nested too deep",
-                format!("A value may hold lists and maps {MAX_DEPTH} deep, no deeper."),
+                "Nesting too deep",
+                format!("Lists and maps can be nested at most {MAX_DEPTH} levels deep."),
             ));
         }
         self.spend(site, weight + STEP)?;
@@ -149,9 +149,9 @@ impl Evaluator<'_, '_> {
         }
         self.cx.budget = self.cx.budget.saturating_sub(cost);
         if self.cx.budget == 0 {
-            let detail = "Evaluating the spec needs more memory than any real one does; this expression was the last. \
-                          Look for a list or text that is multiplied with itself.";
-            return Err(self.error(SpecRule::Limits, site, "The spec takes too much to evaluate", detail));
+            let detail = "Evaluation exceeded the memory limit at this expression. Look for a list or string that grows \
+                 exponentially.";
+            return Err(self.error(SpecRule::Limits, site, "Evaluation limit exceeded", detail));
         }
         Ok(())
     }
@@ -166,13 +166,18 @@ impl Evaluator<'_, '_> {
             .map(|number| if is_detached { number.negated() } else { number })
             .map(Value::Number)
             .ok_or_else(|| {
-                self.error(SpecRule::Expression, self.outer, "Number out of range", "It is too large or too small.")
+                self.error(
+                    SpecRule::Expression,
+                    self.outer,
+                    "Number out of range",
+                    "The number is too large or too small.",
+                )
             })
     }
 
     fn array(&mut self, array: &Array) -> Outcome {
         let items: Vec<Outcome> = array.iter().map(|item| self.eval(item)).collect();
-        // Collected in two steps, so that every failing element is reported, not only the first.
+        // Collect in two steps so that every failing element is reported, not only the first.
         Ok(Value::tuple(items.into_iter().collect::<Result<_, _>>()?))
     }
 
@@ -186,8 +191,11 @@ impl Evaluator<'_, '_> {
                 (Ok(key_text), Ok(value)) => {
                     if items.insert(key_text.clone(), value).is_some() {
                         let site = self.site(key);
-                        let detail = format!("{} was set before in this map. Keep one.", text::quoted(&key_text));
-                        self.error(SpecRule::Duplicate, site, "Key set twice", detail);
+                        let detail = format!(
+                            "The key {} was already set in this object. Each key may be set only once.",
+                            text::quoted(&key_text)
+                        );
+                        self.error(SpecRule::Duplicate, site, "Duplicate object key", detail);
                         failed = true;
                     }
                 }
@@ -209,18 +217,18 @@ impl Evaluator<'_, '_> {
         }
     }
 
-    /// A key is shown in messages and sorted by: it must be text and must not be secret.
+    /// Converts a map key to a string. Keys are sorted and shown in messages, so they must not be sensitive.
     fn key_text(&mut self, site: Site, value: &Value) -> Result<String, Failed> {
         if value.holds_secret() {
             return Err(self.error(
                 SpecRule::Secret,
                 site,
                 "Sensitive key",
-                "A key of a map cannot be a sensitive value: keys are shown.",
+                "A map key cannot be a sensitive value, because keys are shown in messages.",
             ));
         }
-        let detail = || format!("This is {}; a key of a map is a string.", value.show());
-        value.to_text().ok_or_else(|| self.error(SpecRule::Type, site, "Wrong type of key", detail()))
+        let detail = || format!("A map key must be a string, but got {}.", value.show());
+        value.to_text().ok_or_else(|| self.error(SpecRule::Type, site, "Incorrect key type", detail()))
     }
 
     fn expect_bool(&mut self, site: Site, value: &Value, what: &str) -> Result<bool, Failed> {
@@ -228,8 +236,8 @@ impl Evaluator<'_, '_> {
             self.error(
                 SpecRule::Type,
                 site,
-                "Wrong type",
-                format!("{what} must be true or false; this is {}.", value.show()),
+                "Iteration over non-iterable value",
+                format!("{what} must be true or false, but got {}.", value.show()),
             )
         })
     }
@@ -243,7 +251,7 @@ impl Evaluator<'_, '_> {
             }
         }
         let function = self.function(call);
-        // Where there is no such function its arguments may be wrong as well: say it now.
+        // Evaluate the arguments even if the function is unknown, to report their errors too.
         let arguments = self.arguments(call);
         let (function, arguments) = (function?, arguments?);
         let (site, secret) = (self.site(call), arguments.secret);
@@ -254,7 +262,7 @@ impl Evaluator<'_, '_> {
     fn function(&mut self, call: &FuncCall) -> Result<&'static functions::Function, Failed> {
         let name = call.name.name.as_str();
         let detail = if call.name.is_namespaced() {
-            "Quorate has no functions with a namespace (\"::\").".to_owned()
+            "Namespaced functions (\"::\") are not supported.".to_owned()
         } else if let Some(function) = functions::find(name) {
             return Ok(function);
         } else {
@@ -262,10 +270,10 @@ impl Evaluator<'_, '_> {
                 Some(near) => format!(" Did you mean {near}()?"),
                 None => String::new(),
             };
-            format!("There is no function {}.{hint}", text::quoted(name))
+            format!("There is no function named {}.{hint}", text::quoted(name))
         };
         let site = self.site(&call.name.name);
-        Err(self.error(SpecRule::UnknownName, site, "Unknown function", detail))
+        Err(self.error(SpecRule::UnknownName, site, "Call to unknown function", detail))
     }
 
     fn arguments(&mut self, call: &FuncCall) -> Result<Arguments, Failed> {
@@ -289,8 +297,8 @@ impl Evaluator<'_, '_> {
                 }
                 other if index == last && call.args.expand_final() => {
                     let detail =
-                        format!("Only a list can be spread with \"...\"; this is {}.", other.marked(secret).show());
-                    self.error(SpecRule::Type, site, "Wrong type", detail);
+                        format!("Only a list can be expanded with \"...\", but got {}.", other.marked(secret).show());
+                    self.error(SpecRule::Type, site, "Iteration over non-iterable value", detail);
                     failed = true;
                 }
                 value => {
@@ -322,7 +330,7 @@ impl Evaluator<'_, '_> {
             self.cx.scope.bind(value_name.clone(), value.marked(secret));
             let row = self.for_row(expression);
             self.cx.scope.unbind_to(mark);
-            // The first failing turn tells enough: the others fail in the same way.
+            // Stop at the first failing iteration, because the others would fail the same way.
             rows.extend(row?);
         }
         let whole_secret = secret && expression.key_expr.is_some();
@@ -333,7 +341,7 @@ impl Evaluator<'_, '_> {
         if let Some(condition) = &expression.cond {
             let site = self.site(&condition.expr);
             let wanted = self.eval(&condition.expr)?;
-            if !self.expect_bool(site, &wanted, "The condition after if")? {
+            if !self.expect_bool(site, &wanted, "The if condition")? {
                 return Ok(None);
             }
         }
@@ -355,10 +363,10 @@ impl Evaluator<'_, '_> {
             let group = grouped.entry(key.clone()).or_default();
             if !group.is_empty() && !expression.grouping {
                 let detail = format!(
-                    "Two elements give the key {}. Write \"...\" after the value to group them.",
+                    "Two elements produced the key {}. To group them, add \"...\" after the value expression.",
                     text::quoted(&key)
                 );
-                return Err(self.error(SpecRule::Duplicate, site, "Key set twice", detail));
+                return Err(self.error(SpecRule::Duplicate, site, "Duplicate object key", detail));
             }
             group.push(value);
         }
@@ -372,7 +380,7 @@ impl Evaluator<'_, '_> {
         Ok(Value::object(items.collect()))
     }
 
-    /// The keys and values that `for` goes through.
+    /// Returns the keys and values that `for` iterates over.
     fn pairs_of(&mut self, site: Site, collection: Value) -> Result<Vec<(Value, Value)>, Failed> {
         let shown = collection.show();
         match collection.open().0 {
@@ -382,8 +390,8 @@ impl Evaluator<'_, '_> {
             Value::Set(items) => Ok(items.into_iter().map(|item| (item.clone(), item)).collect()),
             Value::Map(items, _) => Ok(items.into_iter().map(|(key, item)| (Value::String(key), item)).collect()),
             _ => {
-                let detail = format!("\"for\" goes through a list, set or map; this is {shown}.");
-                Err(self.error(SpecRule::Type, site, "Wrong type", detail))
+                let detail = format!("\"for\" requires a list, set or map, but got {shown}.");
+                Err(self.error(SpecRule::Type, site, "Iteration over non-iterable value", detail))
             }
         }
     }

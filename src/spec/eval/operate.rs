@@ -15,7 +15,7 @@ impl Evaluator<'_, '_> {
         let operand = self.eval(&operation.expr)?;
         let secret = operand.holds_secret();
         let result = match operation.operator.value() {
-            UnaryOperator::Not => Value::Bool(!self.expect_bool(site, &operand, "What follows !")?),
+            UnaryOperator::Not => Value::Bool(!self.expect_bool(site, &operand, "The operand of !")?),
             UnaryOperator::Neg => Value::Number(self.expect_number(site, &operand)?.negated()),
         };
         Ok(result.marked(secret))
@@ -28,7 +28,7 @@ impl Evaluator<'_, '_> {
         if matches!(operator, BinaryOperator::And | BinaryOperator::Or) {
             return self.logic(operation);
         }
-        // Both sides are evaluated even if the first fails: each has its own errors.
+        // Evaluate both operands even if the first fails, to report the errors of each.
         let (left, right) = (self.eval(&operation.lhs_expr), self.eval(&operation.rhs_expr));
         let (left, right) = (left?, right?);
         let secret = left.holds_secret() || right.holds_secret();
@@ -46,12 +46,7 @@ impl Evaluator<'_, '_> {
 
     fn expect_number(&mut self, site: Site, value: &Value) -> Result<Number, Failed> {
         value.to_number().ok_or_else(|| {
-            self.error(
-                SpecRule::Type,
-                site,
-                "Wrong type",
-                format!("A number is needed here; this is {}.", value.show()),
-            )
+            self.error(SpecRule::Type, site, "Invalid operand", format!("Expected a number, but got {}.", value.show()))
         })
     }
 

@@ -1,34 +1,34 @@
-//! The names that an expression can use.
+//! The names that are in scope for an expression.
 
 use std::collections::BTreeMap;
 
 use super::super::value::Value;
 
-/// What stands for `each` inside a block with `for_each`.
+/// The value of `each` inside a block with `for_each`.
 #[derive(Debug, Clone)]
 pub enum Each {
     Element {
         key: String,
         value: Value,
     },
-    /// What `for_each` goes through could not be read: what uses it fails without a word.
+    /// `for_each` failed to evaluate, so references to `each` fail without another error.
     Unknown,
 }
 
-/// `var`, `local`, `each`, `path`, and names bound for a while by `for` or by a block.
+/// `var`, `local`, `each`, `path`, and the names temporarily bound by `for` or by a block.
 #[derive(Debug, Default)]
 pub struct Scope {
-    /// `None` for one that failed: what uses it fails without a word, its own error is reported.
+    /// `None` if the variable failed. Its error was already reported, so references to it fail silently.
     pub variables: BTreeMap<String, Option<Value>>,
     pub locals: BTreeMap<String, Option<Value>>,
     pub each: Option<Each>,
-    /// Where the spec is, as `path.module` gives it.
+    /// The spec directory, which is the value of `path.module`.
     pub module_path: String,
     bound: Vec<(String, Value)>,
 }
 
 impl Scope {
-    /// Where to go back to with [`Self::unbind_to`].
+    /// Returns a position that [`Self::unbind_to`] can restore.
     pub fn mark(&self) -> usize {
         self.bound.len()
     }

@@ -9,7 +9,7 @@ use super::super::value::Value;
 use super::literals::{Literals, Quoting};
 use super::{Evaluator, Outcome};
 
-/// A text under way, and whether anything secret went into it.
+/// The text rendered so far, and whether any part of it is sensitive.
 struct Text {
     literals: Literals,
     text: String,
@@ -19,7 +19,7 @@ struct Text {
 impl Evaluator<'_, '_> {
     pub(super) fn string_template(&mut self, template: &StringTemplate) -> Outcome {
         let elements: Vec<&Element> = template.iter().collect();
-        // "${x}" alone is x itself, whatever its type, as in Terraform.
+        // As in Terraform, a lone "${x}" evaluates to x itself, whatever its type.
         if let [Element::Interpolation(only)] = elements.as_slice() {
             return self.eval(&only.expr);
         }
@@ -68,8 +68,8 @@ impl Evaluator<'_, '_> {
                 Ok(())
             }
             None => {
-                let detail = format!("Only strings, numbers and bools go into a text; this is {}.", value.show());
-                Err(self.error(SpecRule::Type, site, "Wrong type in a template", detail))
+                let detail = format!("Only strings, numbers and bools can be interpolated, but got {}.", value.show());
+                Err(self.error(SpecRule::Type, site, "Invalid template interpolation value", detail))
             }
         }
     }
@@ -80,7 +80,7 @@ impl Evaluator<'_, '_> {
         let condition = self.eval(&opening.cond_expr)?;
         out.secret |= condition.holds_secret();
         let (then, otherwise) = (Some(&opening.template), directive.else_expr.as_ref().map(|branch| &branch.template));
-        let is_true = self.expect_bool(site, &condition, "The condition after if")?;
+        let is_true = self.expect_bool(site, &condition, "The if condition")?;
         let (taken, other) = if is_true { (then, otherwise) } else { (otherwise, then) };
         if let Some(other) = other {
             self.pass_over_template(other)?;

@@ -1,4 +1,4 @@
-//! Names, attributes, indexes and splats: `var.x`, `each.value.address`, `list[0]`, `members[*].name`.
+//! References, attributes, indexes and splats: `var.x`, `each.value.address`, `list[0]`, `members[*].name`.
 
 use hcl_edit::Decorated;
 use hcl_edit::expr::{Expression, Traversal, TraversalOperator};
@@ -10,81 +10,82 @@ use super::super::text;
 use super::super::value::{MAX_DEPTH, Value};
 use super::{Each, Evaluator, Outcome};
 
-/// Names that need a `.name` behind them.
+/// The root names, which must be followed by `.name`.
 const ROOTS: [&str; 4] = ["var", "local", "each", "path"];
-/// What people write for them.
+/// Common mistakes for the root names.
 const OTHER_WORDS: [(&str, &str); 5] =
     [("vars", "var"), ("variable", "var"), ("variables", "var"), ("locals", "local"), ("local", "local")];
-/// Values with a name.
+/// The literal keywords.
 const WORDS: [&str; 3] = ["true", "false", "null"];
 
-/// Words of YAML for the same.
+/// YAML's boolean keywords and their HCL equivalents.
 const OF_YAML: [(&str, &str); 4] = [("yes", "true"), ("no", "false"), ("on", "true"), ("off", "false")];
-/// What stands for parts of a release's address.
+/// The names that are available only in a release URL.
 const OF_RELEASES: [&str; 3] = ["version", "os", "arch"];
 
-/// Names that Terraform has, and what there is here.
+/// Root names that Terraform users may try, with hints.
 const OF_TERRAFORM: [(&str, &str); 7] = [
-    ("count", "Several members are made by for_each: each.key and each.value are of the one in hand."),
-    ("self", "What is the same in several places is a local, or each.value of a for_each."),
-    ("member", "What is the same in several places is a local, or each.value of a for_each."),
-    ("cluster", "What is the same in several places is a local: locals { … }."),
-    ("module", "There are no modules: what a spec is given are variables, var.NAME."),
-    ("terraform", "There are no workspaces: what differs between them is a variable, such as var.env."),
-    ("data", "There are no data sources: what a spec is given are variables, var.NAME."),
+    ("count", "To declare several members, use for_each with each.key and each.value."),
+    ("self", "To reuse a value, use a local value, or each.value with for_each."),
+    ("member", "To reuse a value, use a local value, or each.value with for_each."),
+    ("cluster", "To reuse a value, define it in locals { … }."),
+    ("module", "Modules are not supported. Pass inputs as variables: var.NAME."),
+    ("terraform", "Workspaces are not supported. Use a variable such as var.env instead."),
+    ("data", "Data sources are not supported. Pass inputs as variables: var.NAME."),
 ];
 
 impl Evaluator<'_, '_> {
-    /// A name that nothing follows.
+    /// Evaluates a name that has no attribute or index after it.
     pub(super) fn bare_name(&mut self, name: &str) -> Outcome {
         if let Some(value) = self.cx.scope.lookup(name) {
             return Ok(value.clone());
         }
         let site = self.outer;
         if ROOTS.contains(&name) {
-            let detail = format!("{name} alone is no value: write {name}. and a name.");
-            return Err(self.error(SpecRule::UnknownName, site, "Incomplete name", detail));
+            let detail = format!("{name} cannot be used on its own. Write {name}.NAME.");
+            return Err(self.error(SpecRule::UnknownName, site, "Invalid reference", detail));
         }
         Err(self.unknown_name(site, name))
     }
 
     fn unknown_name(&mut self, site: Site, name: &str) -> Failed {
         let known: Vec<String> = self.cx.scope.bound_names().map(str::to_owned).collect();
-        let mut detail = format!("Nothing is called {} here.", text::quoted(name));
+        let mut detail = format!("The name {} is not defined here.", text::quoted(name));
         let whole = self.cx.sources.written(self.outer);
         let lower = name.to_ascii_lowercase();
         if WORDS.contains(&lower.as_str()) {
-            detail.push_str(&format!(" Write {lower}."));
+            detail.push_str(&format!(" Use {lower}."));
         } else if let Some((_, ours)) = OF_YAML.iter().find(|(word, _)| *word == lower && whole == name) {
-            detail.push_str(&format!(" Write {ours}."));
+            detail.push_str(&format!(" Use {ours}."));
         } else if OF_RELEASES.contains(&name) {
-            detail.push_str(&format!(" ${{{name}}} is known in the url of a release block alone."));
+            detail.push_str(&format!(" ${{{name}}} is available only in the url of a release block."));
         } else if name.len() > 2 && name.bytes().all(|byte| byte.is_ascii_uppercase() || byte == b'_') {
             let own = name.to_ascii_lowercase();
             detail.push_str(&format!(
-                " The environment is not read: declare variable \"{own}\" {{ }}, write var.{own}, and set QUORATE_VAR_{own}."
+                " Expressions cannot read environment variables. Declare variable \"{own}\" {{ }}, refer to it as \
+                 var.{own}, and set QUORATE_VAR_{own}."
             ));
         } else if let Some(root) = self.meant_root(&lower, whole) {
             detail.push_str(&format!(" Did you mean {root}{}?", whole.strip_prefix(name).unwrap_or_default()));
         } else if let Some((_, instead)) = OF_TERRAFORM.iter().find(|(root, _)| *root == name && whole != name) {
             detail.push_str(&format!(" {instead}"));
         } else if text::is_unquoted(whole) && whole.starts_with(name) && !self.is_in_template() {
-            detail.push_str(&format!(" Text stands in quotes: \"{whole}\"."));
+            detail.push_str(&format!(" Strings must be quoted: \"{whole}\"."));
         } else if self.cx.scope.variables.contains_key(name) {
-            detail.push_str(&format!(" A variable is read as var.{name}."));
+            detail.push_str(&format!(" To refer to the variable, use var.{name}."));
         } else if self.cx.scope.locals.contains_key(name) {
-            detail.push_str(&format!(" A local is read as local.{name}."));
+            detail.push_str(&format!(" To refer to the local value, use local.{name}."));
         } else if let Some(near) = text::did_you_mean(name, known.iter().map(String::as_str).chain(WORDS)) {
             detail.push_str(&format!(" Did you mean {near}?"));
         } else if self.is_in_template() {
-            detail.push_str(" What is meant as text stands outside of ${…} and of an index.");
+            detail.push_str(" If it is literal text, move it out of the ${…} or the index.");
         } else {
-            detail.push_str(&format!(" If it is meant as text, put it in quotes: \"{name}\"."));
+            detail.push_str(&format!(" If it is a string, quote it: \"{name}\"."));
         }
-        self.error(SpecRule::UnknownName, site, "Unknown name", detail)
+        self.error(SpecRule::UnknownName, site, "Invalid \"each\" attribute", detail)
     }
 
-    /// Whether what is in hand stands in `${…}`, or in the brackets of an index: there a text in quotes would be wrong as well.
+    /// Returns whether the current expression is inside `${…}` or an index, where suggesting quotes would be wrong.
     fn is_in_template(&self) -> bool {
         let before = self.cx.sources.written(Site { start: 0, end: self.outer.start, ..self.outer }).trim_end();
         let is_index = || {
@@ -94,7 +95,8 @@ impl Evaluator<'_, '_> {
         before.ends_with("${") || is_index()
     }
 
-    /// `locals.ip` and the like. What only looks like one of the roots is that where what follows it is declared; else it may be a host.
+    /// Returns the intended root name for a mistake such as `locals.ip`. A merely similar name counts only if the name
+    /// after it is declared, because it could otherwise be a host name.
     fn meant_root(&self, name: &str, whole: &str) -> Option<&'static str> {
         if let Some((_, root)) = OTHER_WORDS.iter().find(|(word, _)| *word == name) {
             return Some(root);
@@ -122,7 +124,7 @@ impl Evaluator<'_, '_> {
         self.walk(value, rest)
     }
 
-    /// Resolves `var.x` and the like; what is left of the operators comes back.
+    /// Resolves a reference such as `var.x`, and returns its value and the remaining operators.
     pub(super) fn rooted<'o>(
         &mut self,
         root: &str,
@@ -134,8 +136,8 @@ impl Evaluator<'_, '_> {
         }
         let Some((first, rest)) = operators.split_first() else { return Err(self.unknown_name(root_site, root)) };
         let TraversalOperator::GetAttr(name) = first.value() else {
-            let detail = format!("After {root} comes a dot and a name: {root}.name.");
-            return Err(self.error(SpecRule::UnknownName, root_site, "Incomplete name", detail));
+            let detail = format!("{root} must be followed by a dot and a name: {root}.NAME.");
+            return Err(self.error(SpecRule::UnknownName, root_site, "Invalid reference", detail));
         };
         let name_site = self.site(name);
         let site = Site { end: name_site.end, ..root_site };
@@ -150,8 +152,8 @@ impl Evaluator<'_, '_> {
             "path" => Err(self.error(
                 SpecRule::UnknownName,
                 site,
-                "Unknown name",
-                "There is path.module only: the directory of the spec.",
+                "Invalid \"each\" attribute",
+                "Use path.module, which is the spec directory.",
             )),
             _ => self.declared(root, name, site),
         }
@@ -170,14 +172,14 @@ impl Evaluator<'_, '_> {
                     |known: &&str| known.ends_with(&format!("_{name}")) || known.starts_with(&format!("{name}_"));
                 let longer = || table.keys().map(String::as_str).find(ends_so);
                 let hint = match text::did_you_mean(name, table.keys().map(String::as_str)).or_else(longer) {
-                    _ if self.cx.scope.lookup(name).is_some() => format!("Here ${{{name}}} stands for it."),
+                    _ if self.cx.scope.lookup(name).is_some() => format!("Use ${{{name}}} here."),
                     _ if others.contains_key(name) => format!("Did you mean {other}.{name}?"),
                     Some(near) => format!("Did you mean {root}.{near}?"),
                     None if root == "var" => format!("Declare it: variable \"{name}\" {{ }}."),
                     None => format!("Declare it: locals {{ {name} = … }}."),
                 };
-                let detail = format!("No {what} {} is declared. {hint}", text::quoted(name));
-                let said = (format!("Undefined {what}"), detail);
+                let detail = format!("No {what} named {} is declared. {hint}", text::quoted(name));
+                let said = (format!("Reference to undeclared {what}"), detail);
                 Err(self.cx.reports.missing(SpecRule::UnknownName, site, &[name], said))
             }
         }
@@ -188,15 +190,21 @@ impl Evaluator<'_, '_> {
             (Some(Each::Element { key, .. }), "key") => Ok(Value::String(key.clone())),
             (Some(Each::Element { value, .. }), "value") => Ok(value.clone()),
             (Some(Each::Unknown), "key" | "value") => Err(Failed),
-            (Some(_), _) => {
-                Err(self.error(SpecRule::UnknownName, site, "Unknown name", "There are each.key and each.value."))
-            }
-            // It may be on a line that could not be read.
+            (Some(_), _) => Err(self.error(
+                SpecRule::UnknownName,
+                site,
+                "Invalid \"each\" attribute",
+                "Use each.key or each.value.",
+            )),
+            // The key may be in source that could not be parsed.
             (None, _) => Err(self.cx.reports.missing(
                 SpecRule::UnknownName,
                 site,
                 &["for_each"],
-                ("No for_each", "each exists only in a member block that has for_each."),
+                (
+                    "Reference to \"each\" without for_each",
+                    "each is available only in a member block that sets for_each.",
+                ),
             )),
         }
     }
@@ -237,8 +245,8 @@ impl Evaluator<'_, '_> {
 
     fn splat(&mut self, site: Site, value: Value, rest: &[&Decorated<TraversalOperator>]) -> Outcome {
         if self.splats == MAX_DEPTH {
-            let detail = format!("An expression may have {MAX_DEPTH} times [*] or .* in a row, no more.");
-            return Err(self.error(SpecRule::Limits, site, "Nested too deep", detail));
+            let detail = format!("An expression can chain at most {MAX_DEPTH} splats ([*] or .*).");
+            return Err(self.error(SpecRule::Limits, site, "Nesting too deep", detail));
         }
         let (value, secret) = value.open();
         let typing = value.typing();
@@ -263,8 +271,8 @@ impl Evaluator<'_, '_> {
             },
             other => {
                 let shown = other.marked(secret).show();
-                let detail = format!("Only a map has .{name}; this is {shown}.");
-                Err(self.error(SpecRule::Type, site, "Wrong type", detail))
+                let detail = format!("Accessing .{name} requires a map, but got {shown}.");
+                Err(self.error(SpecRule::Type, site, "Invalid index", detail))
             }
         }
     }
@@ -274,11 +282,11 @@ impl Evaluator<'_, '_> {
         let hint = match text::did_you_mean(name, keys.iter().copied()) {
             _ if secret => String::new(),
             Some(near) => format!(" Did you mean {near}?"),
-            None if keys.is_empty() => " It is empty.".to_owned(),
-            None => format!(" It has {}.", text::listed(keys)),
+            None if keys.is_empty() => " The map is empty.".to_owned(),
+            None => format!(" It contains {}.", text::listed(keys)),
         };
-        // It may be on a line that could not be read.
-        let said = ("Unknown key", format!("The map has no {}.{hint}", text::quoted(name)));
+        // The key may be in source that could not be parsed.
+        let said = ("Unknown key", format!("The map has no key {}.{hint}", text::quoted(name)));
         self.cx.reports.missing(SpecRule::UnknownName, site, &[name], said)
     }
 
@@ -292,11 +300,11 @@ impl Evaluator<'_, '_> {
                     Some(index) => Ok(items.swap_remove(index).marked(secret)),
                     None => {
                         let detail = format!(
-                            "The list has {} elements, counted from 0; there is none at {}.",
+                            "The list has length {} and indexes start at 0, so {} is not a valid index.",
                             items.len(),
                             key.show()
                         );
-                        Err(self.error(SpecRule::UnknownName, site, "No such element", detail))
+                        Err(self.error(SpecRule::UnknownName, site, "Invalid index", detail))
                     }
                 }
             }
@@ -307,16 +315,18 @@ impl Evaluator<'_, '_> {
                     None => Err(self.no_such_key(site, &name, items.keys().map(String::as_str), secret)),
                 }
             }
-            // `version = 3.4.23`.
+            // An unquoted version, such as `version = 3.4.23`.
             Value::Number(_) if !secret && key.to_number().is_some() => {
                 let whole = self.cx.sources.written(self.outer);
-                let detail =
-                    format!("A number has no second point. Text stands in quotes: \"{}\".", text::plain(whole));
-                Err(self.error(SpecRule::Type, site, "Wrong type", detail))
+                let detail = format!(
+                    "A number cannot have two decimal points. Strings must be quoted: \"{}\".",
+                    text::plain(whole)
+                );
+                Err(self.error(SpecRule::Type, site, "Invalid index", detail))
             }
             other => {
-                let detail = format!("Only a list or a map has elements; this is {}.", other.marked(secret).show());
-                Err(self.error(SpecRule::Type, site, "Wrong type", detail))
+                let detail = format!("Only a list or map can be indexed, but got {}.", other.marked(secret).show());
+                Err(self.error(SpecRule::Type, site, "Invalid index", detail))
             }
         }
     }

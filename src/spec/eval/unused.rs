@@ -1,5 +1,5 @@
-//! What a condition leaves out: the branch that is not taken, a `for` without elements. It has no value, but a name in it that
-//! nobody has declared is wrong today, not on the day when the condition turns.
+//! Checks the names in expressions that are not evaluated: an untaken branch, or the body of a `for` with no elements.
+//! An undeclared name is reported now rather than when the condition changes.
 
 use hcl_edit::expr::{Expression, ForExpr, FuncCall, Traversal, TraversalOperator};
 use hcl_edit::template::{ForDirective, Template};
@@ -20,7 +20,7 @@ impl Evaluator<'_, '_> {
         self.look(|names| visit_template(names, template))
     }
 
-    /// The turns of a `for` that there are none of.
+    /// Reports the unknown names in the body of a `for` that has no iterations.
     pub(super) fn pass_over_turns(&mut self, expression: &ForExpr) -> Result<(), Failed> {
         self.look(|names| names.turns(expression))
     }
@@ -38,7 +38,7 @@ impl Evaluator<'_, '_> {
         result
     }
 
-    /// Whether `var.x` and the like are there, without their value.
+    /// Returns whether a reference such as `var.x` is declared, without evaluating it.
     fn is_declared(&self, root: &str, operators: &[Decorated<TraversalOperator>]) -> bool {
         let Some(TraversalOperator::GetAttr(name)) = operators.first().map(Decorated::value) else { return false };
         match root {
@@ -63,7 +63,7 @@ impl Names<'_, '_, '_> {
         self.result = self.result.and(found.map(drop));
     }
 
-    /// Visits with the names of a `for` bound, to nothing.
+    /// Runs `visit` with the variables of a `for` bound to null.
     fn with(&mut self, key: Option<&Ident>, value: &Ident, visit: impl FnOnce(&mut Self)) {
         let scope = &mut self.evaluator.cx.scope;
         let mark = scope.mark();

@@ -11,7 +11,7 @@ use super::convert::to_collection;
 use super::numbers::in_range;
 use super::{Call, Function, Wrong, function, strings_to_list, wrong};
 
-/// The longest list that `range` makes, as in Terraform.
+/// The maximum length of a list from `range`, as in Terraform.
 const MAX_RANGE: usize = 1024;
 
 pub const ALL: &[Function] = &[
@@ -23,7 +23,7 @@ pub const ALL: &[Function] = &[
         let found = lists.collect::<Result<Vec<_>, Wrong>>()?.into_iter().find(|(items, _)| !items.is_empty());
         found
             .map(|(items, typing)| Value::List(items, typing))
-            .ok_or_else(|| wrong(0, "All of its arguments are empty."))
+            .ok_or_else(|| wrong(0, "All arguments are empty lists."))
     }),
     function("compact", 1, Some(1), |call| {
         let texts = call.list_of(0, "string", Value::to_text)?;
@@ -47,9 +47,9 @@ pub const ALL: &[Function] = &[
         let index = call.whole(1)?;
         let mut items = call.ordered_list(0)?;
         if items.is_empty() {
-            return Err(wrong(0, "An empty list has no elements."));
+            return Err(wrong(0, "The list must not be empty."));
         }
-        // The index goes round, as in Terraform; the remainder is smaller than the length.
+        // The index wraps around, as in Terraform. The remainder is always less than the length.
         let index = usize::try_from(index.rem_euclid(items.len() as i128)).unwrap_or(0);
         Ok(items.swap_remove(index))
     }),
@@ -61,7 +61,7 @@ pub const ALL: &[Function] = &[
     function("index", 2, Some(2), |call| {
         let wanted = call.take(1);
         let found = call.ordered_list(0)?.iter().position(|item| *item == wanted);
-        found.map(Value::whole).ok_or_else(|| wrong(1, "The list does not hold this."))
+        found.map(Value::whole).ok_or_else(|| wrong(1, "The list does not contain this value."))
     }),
     function("keys", 1, Some(1), |call| {
         Ok(Value::List(call.map(0)?.into_keys().map(Value::String).collect(), call.typing(0)))
@@ -79,7 +79,7 @@ pub const ALL: &[Function] = &[
         match items.len() {
             0 => Ok(Value::Null),
             1 => Ok(items.swap_remove(0)),
-            many => Err(wrong(0, format!("A list with one element or none is needed here; this has {many}."))),
+            many => Err(wrong(0, format!("Expected a list with at most one element, but it has {many}."))),
         }
     }),
     function("range", 1, Some(3), range),
@@ -91,7 +91,10 @@ pub const ALL: &[Function] = &[
             (Ok(start), Ok(end)) if start <= end && end <= items.len() => {
                 Ok(Value::List(items[start..end].to_vec(), call.typing(0)))
             }
-            _ => Err(wrong(1, format!("Start and end must be within the list, which has {} elements.", items.len()))),
+            _ => Err(wrong(
+                1,
+                format!("The start and end indexes must be within the list, which has length {}.", items.len()),
+            )),
         }
     }),
     function("sort", 1, Some(1), |call| {
@@ -102,14 +105,17 @@ pub const ALL: &[Function] = &[
     function("sum", 1, Some(1), |call| {
         let numbers: Option<Vec<Number>> = call.list_of(0, "number", Value::to_number)?.into_iter().collect();
         let numbers = numbers.filter(|numbers| !numbers.is_empty());
-        let numbers = numbers.ok_or_else(|| wrong(0, "The list must have at least one number, and no null."))?;
+        let numbers = numbers.ok_or_else(|| wrong(0, "The list must contain at least one number and no nulls."))?;
         in_range(numbers.iter().try_fold(Number::ZERO, |sum, number| sum.checked_add(number)))
     }),
     function("values", 1, Some(1), |call| Ok(Value::List(call.map(0)?.into_values().collect(), call.typing(0)))),
     function("zipmap", 2, Some(2), |call| {
         let (keys, values) = (call.texts(0)?, call.ordered_list(1)?);
         if keys.len() != values.len() {
-            return Err(wrong(1, format!("There are {} keys and {} values.", keys.len(), values.len())));
+            return Err(wrong(
+                1,
+                format!("The number of keys ({}) does not match the number of values ({}).", keys.len(), values.len()),
+            ));
         }
         Ok(Value::Map(keys.into_iter().zip(values).collect(), call.typing(1)))
     }),
@@ -121,10 +127,10 @@ fn bools(call: &mut Call) -> Result<Vec<bool>, Wrong> {
 }
 
 fn coalesce(call: &mut Call) -> Result<Value, Wrong> {
-    let mixed = || wrong(0, "The arguments cannot be converted to one type.");
+    let mixed = || wrong(0, "All arguments must have the same type.");
     let common = common_type(&call.arguments).ok_or_else(mixed)?;
     let found = call.arguments.drain(..).find(|value| *value != Value::Null && *value != Value::from(""));
-    common.convert(found.ok_or_else(|| wrong(0, "All of its arguments are null or empty."))?).map_err(|_| mixed())
+    common.convert(found.ok_or_else(|| wrong(0, "All arguments are null or empty."))?).map_err(|_| mixed())
 }
 
 /// The elements are converted to their common type only if no argument is a tuple.
@@ -136,13 +142,13 @@ fn concat(call: &mut Call) -> Result<Value, Wrong> {
         items.extend(call.ordered_list(index)?);
     }
     let converted = common.unwrap_or(Type::Any).convert(Value::tuple(items));
-    converted.map_err(|_| wrong(0, "The elements cannot be converted to one type."))
+    converted.map_err(|_| wrong(0, "All elements must have the same type."))
 }
 
 fn lookup(call: &mut Call) -> Result<Value, Wrong> {
     let (mut items, key) = (call.map(0)?, call.text(1)?);
     if call.count() == 2 {
-        let missing = || wrong(1, "The map has no such key, and there is no third argument to use instead.");
+        let missing = || wrong(1, "The map does not contain this key, and no default was given as the third argument.");
         return items.remove(&key).ok_or_else(missing);
     }
     let element = (call.typing(0) == Typing::Uniform).then(|| common_type(items.values())).flatten();
@@ -151,7 +157,7 @@ fn lookup(call: &mut Call) -> Result<Value, Wrong> {
     Ok(items.remove(&key).unwrap_or(default))
 }
 
-/// The result is uniform only if all arguments are, with the same type.
+/// The result is a uniform map only if all arguments are maps of the same type.
 fn merge(call: &mut Call) -> Result<Value, Wrong> {
     let types: Vec<Type> = call.arguments.iter().map(type_of).collect();
     let typing = if types.iter().all(|kind| matches!(kind, Type::Map(_)) && *kind == types[0]) {
@@ -183,13 +189,13 @@ fn range(call: &mut Call) -> Result<Value, Wrong> {
     let step = if call.count() == 3 { call.number(2)? } else { Number::from(if end < start { -1 } else { 1 }) };
     let direction = step.cmp(&Number::ZERO);
     if direction.is_eq() || start.cmp(&end) == direction {
-        return Err(wrong(2, "The step must lead from the start toward the end."));
+        return Err(wrong(2, "The step must be nonzero and go from the start toward the end."));
     }
     let numbers = std::iter::successors(Some(start), |number| number.checked_add(&step));
     let items: Vec<Value> =
         numbers.take_while(|number| end.cmp(number) == direction).take(MAX_RANGE + 1).map(Value::Number).collect();
     if items.len() > MAX_RANGE {
-        return Err(Wrong { argument: None, detail: format!("A range has at most {MAX_RANGE} elements.") });
+        return Err(Wrong { argument: None, detail: format!("A range can have at most {MAX_RANGE} elements.") });
     }
     Ok(Value::list(items))
 }

@@ -8,12 +8,14 @@ use super::{Call, Function, Wrong, function, wrong};
 pub const ALL: &[Function] = &[
     function("sensitive", 1, Some(1), |call| Ok(call.take(0).into_secret())),
     function("tobool", 1, Some(1), |call| {
-        Type::Bool.convert(call.take(0)).map_err(|_| wrong(0, "Only true, false, \"true\" and \"false\" are bools."))
+        Type::Bool
+            .convert(call.take(0))
+            .map_err(|_| wrong(0, "Only true, false, \"true\" and \"false\" can be converted to a bool."))
     }),
     function("tolist", 1, Some(1), |call| to_collection(call, Type::List)),
     function("tomap", 1, Some(1), |call| to_collection(call, Type::Map)),
     function("tonumber", 1, Some(1), |call| {
-        Type::Number.convert(call.take(0)).map_err(|_| wrong(0, "This cannot be read as a number."))
+        Type::Number.convert(call.take(0)).map_err(|_| wrong(0, "The value cannot be converted to a number."))
     }),
     function("toset", 1, Some(1), |call| to_collection(call, Type::Set)),
     function("tostring", 1, Some(1), |call| {
@@ -22,7 +24,7 @@ pub const ALL: &[Function] = &[
     }),
 ];
 
-/// Converts the first argument to a list, set or map of the type that its elements have in common.
+/// Converts the first argument to a list, set or map of its elements' common type.
 pub fn to_collection(call: &mut Call, collection: fn(Box<Type>) -> Type) -> Result<Value, Wrong> {
     let wants_map = matches!(collection(Box::new(Type::Any)), Type::Map(_));
     let element = match &call.arguments[0] {
@@ -32,5 +34,5 @@ pub fn to_collection(call: &mut Call, collection: fn(Box<Type>) -> Type) -> Resu
         _ => return Err(call.needs(0, if wants_map { "map" } else { "list" })),
     };
     let converted = element.and_then(|element| collection(Box::new(element)).convert(call.take(0)).ok());
-    converted.ok_or_else(|| wrong(0, "The elements cannot be converted to one type."))
+    converted.ok_or_else(|| wrong(0, "All elements must have the same type."))
 }

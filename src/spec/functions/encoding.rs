@@ -11,17 +11,18 @@ use super::{Function, function, wrong};
 pub const ALL: &[Function] = &[
     function("base64decode", 1, Some(1), |call| {
         let decoder = GeneralPurpose::new(&base64::alphabet::STANDARD, PAD.with_decode_allow_trailing_bits(true));
-        let bytes =
-            decoder.decode(call.text(0)?.replace(['\r', '\n'], "")).map_err(|_| wrong(0, "This is not base64."))?;
-        let text = String::from_utf8(bytes).map_err(|_| wrong(0, "What it decodes to is not UTF-8 text."))?;
+        let bytes = decoder
+            .decode(call.text(0)?.replace(['\r', '\n'], ""))
+            .map_err(|_| wrong(0, "The string is not valid base64."))?;
+        let text = String::from_utf8(bytes).map_err(|_| wrong(0, "The decoded data is not valid UTF-8."))?;
         Ok(Value::String(text))
     }),
     function("base64encode", 1, Some(1), |call| Ok(STANDARD.encode(call.text(0)?).into())),
     function("jsondecode", 1, Some(1), |call| {
-        // The library refuses JSON that is nested deeper than 128.
+        // serde_json rejects JSON that is nested more than 128 levels deep.
         let text = call.text(0)?;
         serde_json::from_str::<serde_json::Value>(&text).map_err(|error| {
-            wrong(0, format!("This is not JSON: line {}, column {}.", error.line(), error.column()))
+            wrong(0, format!("The string is not valid JSON (line {}, column {}).", error.line(), error.column()))
         })?;
         Ok(json::decode(&text))
     }),

@@ -1,4 +1,4 @@
-//! Files on the controller. Relative paths start at the directory of the spec.
+//! Functions on files and paths on the controller. Relative paths are resolved against the spec directory.
 
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -17,7 +17,7 @@ pub const ALL: &[Function] = &[
         let shown = if call.secret { REDACTED.to_owned() } else { text::plain(&source::shown_path(&path)) };
         let failed = |why: String| wrong(0, format!("Cannot read {shown}: {why}"));
         let bytes = source::read_bounded(&path).map_err(failed)?;
-        let text = String::from_utf8(bytes).map_err(|_| failed("it is not UTF-8 text.".to_owned()))?;
+        let text = String::from_utf8(bytes).map_err(|_| failed("the file is not valid UTF-8.".to_owned()))?;
         Ok(Value::String(text))
     }),
     function("fileexists", 1, Some(1), |call| match resolve(call)?.metadata() {
@@ -31,7 +31,7 @@ pub const ALL: &[Function] = &[
 fn resolve(call: &Call) -> Result<PathBuf, Wrong> {
     let given = call.text(0)?;
     if given.is_empty() || given.contains('\0') {
-        return Err(wrong(0, "This is not a path."));
+        return Err(wrong(0, "The path is empty or contains a NUL character."));
     }
     Ok(match (given.strip_prefix("~/"), call.home) {
         (Some(rest), Some(home)) => Path::new(home).join(rest),
@@ -44,7 +44,7 @@ fn base_name(path: &str) -> &str {
     path.rsplit('/').find(|part| !part.is_empty()).unwrap_or(fallback)
 }
 
-/// Everything before the last slash, with `.` and `..` resolved.
+/// Returns everything before the last slash, with `.` and `..` resolved.
 fn dir_name(path: &str) -> String {
     let is_absolute = path.starts_with('/');
     let mut parts = Vec::new();

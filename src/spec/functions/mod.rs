@@ -1,5 +1,5 @@
-//! Functions, by the names and with the results of OpenTofu's. All are pure but `file` and `fileexists`, which read
-//! below or beside the directory of the spec, bounded.
+//! Built-in functions, with the same names and results as OpenTofu's. All are pure except `file` and `fileexists`,
+//! which read size-limited files relative to the spec directory.
 
 mod collections;
 mod convert;
@@ -22,14 +22,14 @@ use super::rule::SpecRule;
 use super::source::Site;
 use super::value::{Typing, Value};
 
-/// The longest text that one call may make.
+/// The maximum length of a string that one call can produce.
 const MAX_TEXT: usize = 16 * 1024 * 1024;
 
-/// A function: its name, how many arguments it takes, and what it does.
+/// A function's name, arity and implementation.
 pub struct Function {
     pub name: &'static str,
     pub at_least: usize,
-    /// `None` for any number.
+    /// `None` if there is no upper limit.
     pub at_most: Option<usize>,
     run: fn(&mut Call) -> Result<Value, Wrong>,
 }
@@ -43,7 +43,7 @@ const fn function(
     Function { name, at_least, at_most, run }
 }
 
-/// The arguments of one call, without marks of secrecy: the result is marked by the caller.
+/// The arguments of one call, with sensitive marks removed. The caller marks the result.
 pub struct Arguments {
     pub values: Vec<Value>,
     pub sites: Vec<Site>,
@@ -51,16 +51,16 @@ pub struct Arguments {
     pub secret: bool,
 }
 
-/// What a function works with.
+/// The arguments and context passed to a function.
 pub struct Call<'a> {
     arguments: Vec<Value>,
     secret: bool,
     dir: &'a Path,
-    /// What a leading `~/` of a path stands for.
+    /// The home directory that a leading `~/` expands to.
     home: Option<&'a str>,
 }
 
-/// Why a call failed, and which argument is to blame. The text never repeats an argument: it may be secret.
+/// Why a call failed, and which argument caused it. The message never quotes an argument, because it may be sensitive.
 pub struct Wrong {
     argument: Option<usize>,
     detail: String,
@@ -87,17 +87,17 @@ pub fn find(name: &str) -> Option<&'static Function> {
     tables().find(|function| function.name == name)
 }
 
-/// All names, and the two that the evaluator knows itself.
+/// Returns all function names, including `try` and `can`, which the evaluator implements itself.
 pub fn names() -> impl Iterator<Item = &'static str> {
     tables().map(|function| function.name).chain(["try", "can"])
 }
 
-/// Calls a function; what is wrong is reported at the argument that it is about.
+/// Calls a function, and reports any error at the argument that caused it.
 pub fn call(function: &Function, arguments: Arguments, whole: Site, cx: &mut Cx) -> Outcome {
     let Arguments { values: arguments, sites, secret } = arguments;
     let count = arguments.len();
     if count < function.at_least || function.at_most.is_some_and(|most| count > most) {
-        let detail = format!("{}() takes {}; here it has {count}.", function.name, expected_count(function));
+        let detail = format!("{}() takes {}, but got {count}.", function.name, expected_count(function));
         return Err(cx.reports.error(SpecRule::Expression, whole, "Wrong number of arguments", detail));
     }
     let home = cx.home.clone();
@@ -135,7 +135,7 @@ impl Call<'_> {
     }
 
     fn needs(&self, index: usize, what: &str) -> Wrong {
-        wrong(index, format!("A {what} is needed here; this is a {}.", self.type_of(index)))
+        wrong(index, format!("Expected a {what}, but got a {}.", self.type_of(index)))
     }
 
     fn text(&self, index: usize) -> Result<String, Wrong> {
@@ -147,14 +147,14 @@ impl Call<'_> {
     }
 
     fn whole(&self, index: usize) -> Result<i128, Wrong> {
-        self.number(index)?.to_integer().ok_or_else(|| wrong(index, "A whole number is needed here."))
+        self.number(index)?.to_integer().ok_or_else(|| wrong(index, "Expected a whole number."))
     }
 
     fn typing(&self, index: usize) -> Typing {
         self.arguments.get(index).map_or(Typing::Mixed, Value::typing)
     }
 
-    /// The elements of a list or set.
+    /// Returns the elements of a list or set.
     fn list(&mut self, index: usize) -> Result<Vec<Value>, Wrong> {
         match self.arguments.get_mut(index) {
             Some(Value::List(items, _) | Value::Set(items)) => Ok(std::mem::take(items)),
@@ -162,15 +162,15 @@ impl Call<'_> {
         }
     }
 
-    /// The elements of a list, for functions that depend on their positions.
+    /// Returns the elements of a list, rejecting sets. For functions that depend on element order.
     fn ordered_list(&mut self, index: usize) -> Result<Vec<Value>, Wrong> {
         if let Some(Value::Set(_)) = self.arguments.get(index) {
-            return Err(wrong(index, "A list is needed here; this is a set. Convert it with tolist()."));
+            return Err(wrong(index, "Expected a list, but got a set. Convert it with tolist()."));
         }
         self.list(index)
     }
 
-    /// The elements of a list or set, converted to one type. Null elements become `None`.
+    /// Returns the elements of a list or set, converted to one type. Null elements become `None`.
     fn list_of<T>(
         &mut self,
         index: usize,
@@ -202,7 +202,7 @@ impl Call<'_> {
     }
 }
 
-/// Refuses a text before it is made, when it would be too long.
+/// Checks the length limit before a string is built.
 fn affordable(bytes: usize) -> Result<(), Wrong> {
     if bytes <= MAX_TEXT {
         return Ok(());

@@ -1,4 +1,4 @@
-//! Addresses in networks.
+//! Functions on IP networks.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
@@ -9,11 +9,11 @@ use super::{Call, Function, Wrong, function, wrong};
 
 pub const ALL: &[Function] = &[function("cidrhost", 2, Some(2), cidr_host)];
 
-/// `cidrhost("10.0.0.0/24", 5)` is `10.0.0.5`; negative numbers count from the end.
+/// `cidrhost("10.0.0.0/24", 5)` is `10.0.0.5`. Negative numbers count from the end.
 fn cidr_host(call: &mut Call) -> Result<Value, Wrong> {
-    let not_a_network = || wrong(0, "A network such as \"10.0.0.0/24\" is needed here.");
+    let not_a_network = || wrong(0, "Expected a network prefix in CIDR notation, such as \"10.0.0.0/24\".");
     let network = call.text(0)?;
-    let host: BigInt = call.number(1)?.to_integer().ok_or_else(|| wrong(1, "A whole number is needed here."))?;
+    let host: BigInt = call.number(1)?.to_integer().ok_or_else(|| wrong(1, "Expected a whole number."))?;
     let (address, prefix) = network.split_once('/').ok_or_else(not_a_network)?;
     let address: IpAddr = address.parse().ok().or_else(|| padded_ipv4(address)).ok_or_else(not_a_network)?;
     let prefix: u32 = decimal(prefix).ok_or_else(not_a_network)?;
@@ -22,9 +22,9 @@ fn cidr_host(call: &mut Call) -> Result<Value, Wrong> {
         IpAddr::V6(address) => (128, u128::from(address)),
     };
     let host_bits = u32::checked_sub(bits, prefix).ok_or_else(not_a_network)?;
-    // All ones in the host part; a shift by the full width would overflow.
+    // The mask has all host bits set. A shift by the full width would overflow.
     let mask = if host_bits == 128 { u128::MAX } else { (1_u128 << host_bits) - 1 };
-    let too_far = || wrong(1, "The network has no address with this number.");
+    let too_far = || wrong(1, "The host number is outside the network's range.");
     let offset = u128::try_from(if host.sign() == Sign::Minus { host + mask + 1_u8 } else { host }).ok();
     let offset = offset.filter(|offset| *offset <= mask).ok_or_else(too_far)?;
     let made = (base & !mask) | offset;
@@ -35,7 +35,7 @@ fn cidr_host(call: &mut Call) -> Result<Value, Wrong> {
     }))
 }
 
-/// An IPv4 address whose numbers may have leading zeros.
+/// Parses an IPv4 address whose octets may have leading zeros.
 fn padded_ipv4(text: &str) -> Option<IpAddr> {
     let octets: Vec<u8> = text.split('.').map(decimal).collect::<Option<_>>()?;
     <[u8; 4]>::try_from(octets).ok().map(IpAddr::from)

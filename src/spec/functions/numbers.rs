@@ -6,7 +6,7 @@ use super::super::number::Number;
 use super::super::value::Value;
 use super::{Call, Function, Wrong, function, wrong};
 
-/// The digits of `parseint`. Up to base 36 the case does not matter.
+/// The digits of `parseint`. Bases up to 36 are case-insensitive.
 const DIGITS: &str = "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
 /// A longer number is out of range in every base.
 const MAX_DIGITS: usize = 4096;
@@ -34,11 +34,11 @@ fn numbers(call: &Call) -> Result<Vec<Number>, Wrong> {
 fn parse_int(call: &mut Call) -> Result<Value, Wrong> {
     let Value::String(text) = &call.arguments[0] else { return Err(call.needs(0, "string")) };
     let base = u32::try_from(call.whole(1)?).ok().filter(|base| (2..=62).contains(base));
-    let base = base.ok_or_else(|| wrong(1, "The base is a number from 2 to 62."))?;
+    let base = base.ok_or_else(|| wrong(1, "The base must be from 2 to 62."))?;
     let sign = if text.starts_with('-') { Sign::Minus } else { Sign::Plus };
     let digit = |c: char| u8::try_from(DIGITS.find(if base <= 36 { c.to_ascii_lowercase() } else { c })?).ok();
     let digits: Option<Vec<u8>> = text.strip_prefix(['+', '-']).unwrap_or(text).chars().map(digit).collect();
     let digits = digits.filter(|digits| (1..=MAX_DIGITS).contains(&digits.len()));
     let integer = digits.and_then(|digits| BigInt::from_radix_be(sign, &digits, base));
-    in_range(Number::from_integer(integer.ok_or_else(|| wrong(0, "This is not a number in that base."))?))
+    in_range(Number::from_integer(integer.ok_or_else(|| wrong(0, "The string is not a valid integer in this base."))?))
 }

@@ -5,13 +5,14 @@ use regex::{Captures, Match, Regex, RegexBuilder};
 use super::super::value::Value;
 use super::{Call, Function, Wrong, affordable, function, re2, wrong};
 
-/// The most memory a compiled pattern may take. `.{1,1000}` needs more than 1 MB.
+/// The memory limit for a compiled pattern. `.{1,1000}` needs more than 1 MB.
 const MAX_PATTERN_BYTES: usize = 4 * 1024 * 1024;
 
 pub const ALL: &[Function] = &[
     function("regex", 2, Some(2), |call| {
         let (pattern, text) = (capturing_pattern(call)?, call.text(1)?);
-        let found = pattern.captures(&text).ok_or_else(|| wrong(1, "The pattern is not found in this text."))?;
+        let found =
+            pattern.captures(&text).ok_or_else(|| wrong(1, "The pattern did not match any part of the string."))?;
         Ok(captured(&pattern, &found))
     }),
     function("regexall", 2, Some(2), |call| {
@@ -21,13 +22,13 @@ pub const ALL: &[Function] = &[
     function("replace", 3, Some(3), replace),
 ];
 
-/// A search string between slashes is a pattern.
+/// A search string wrapped in slashes is a regular expression.
 fn replace(call: &mut Call) -> Result<Value, Wrong> {
     let (text, wanted, new) = (call.text(0)?, call.text(1)?, call.text(2)?);
     if let Some(inner) = wanted.strip_prefix('/').and_then(|rest| rest.strip_suffix('/')) {
         let pattern = compile(inner, 1)?;
         let matches = pattern.find_iter(&text).count();
-        // A replacement may repeat what was found: `$1$1`.
+        // A replacement can repeat the match, as in `$1$1`.
         let longest = new.len().saturating_add(text.len().saturating_mul(new.matches('$').count()));
         affordable(text.len().saturating_add(matches.saturating_mul(longest)))?;
         return Ok(Value::String(pattern.replace_all(&text, new.as_str()).into_owned()));
@@ -41,21 +42,21 @@ fn capturing_pattern(call: &Call) -> Result<Regex, Wrong> {
     let pattern = compile(&call.text(0)?, 0)?;
     let named = pattern.capture_names().flatten().count();
     if named > 0 && named + 1 < pattern.captures_len() {
-        return Err(wrong(0, "Named and unnamed groups cannot be mixed. Write (?:…) for a group that is not needed."));
+        return Err(wrong(0, "Named and unnamed groups cannot be mixed. Use (?:…) for a non-capturing group."));
     }
     Ok(pattern)
 }
 
 fn compile(pattern: &str, argument: usize) -> Result<Regex, Wrong> {
-    let invalid = |why: &str| wrong(argument, format!("This is not a regular expression: {why}."));
+    let invalid = |why: &str| wrong(argument, format!("Invalid regular expression: {why}."));
     let translated = re2::translate(pattern).map_err(invalid)?;
     RegexBuilder::new(&translated).size_limit(MAX_PATTERN_BYTES).build().map_err(|error| {
-        // The library's message repeats the pattern; its last line says what is wrong with it.
+        // The library's message quotes the pattern, so use only its last line, which gives the cause.
         invalid(error.to_string().lines().last().unwrap_or_default().trim_start_matches("error: "))
     })
 }
 
-/// The whole match, or a list of the groups, or a map where groups have names.
+/// Returns the whole match, a list of the groups, or a map if the groups are named.
 fn captured(pattern: &Regex, found: &Captures) -> Value {
     let value = |group: Option<Match>| group.map_or(Value::Null, |group| group.as_str().into());
     if pattern.captures_len() == 1 {

@@ -8,9 +8,10 @@ use super::super::text::graphemes;
 use super::super::value::Value;
 use super::{Call, Function, Wrong, affordable, function, strings_to_list, wrong};
 
-/// The largest width or precision of a verb.
+/// The maximum width or precision of a verb.
 const MAX_WIDTH: usize = 1000;
-/// The decimal places of `%f` and `%e`, and the exponent from which `%g` shows one, unless a precision is given.
+/// The default number of decimal places for `%f` and `%e`, and the exponent at which `%g` switches to scientific
+/// notation.
 const DEFAULT_PRECISION: i64 = 6;
 
 pub const ALL: &[Function] = &[
@@ -23,7 +24,7 @@ fn format_list(call: &mut Call) -> Result<Value, Wrong> {
     let mut lengths = arguments.iter().filter_map(Value::items).map(<[Value]>::len);
     let rows = lengths.next().unwrap_or(1);
     if lengths.any(|length| length != rows) {
-        return Err(Wrong { argument: None, detail: "The lists have different lengths.".to_owned() });
+        return Err(Wrong { argument: None, detail: "All lists must have the same length.".to_owned() });
     }
     let (mut texts, mut total) = (Vec::new(), 0);
     for row in 0..rows {
@@ -52,7 +53,7 @@ fn format(template: &str, values: &[Value]) -> Result<String, Wrong> {
         }
         let verb = Verb::parse(&mut rest).map_err(|detail| wrong(0, detail))?;
         let position = verb.position.unwrap_or(previous + 1);
-        let missing = || wrong(0, format!("The format string uses value {position}, which is not given."));
+        let missing = || wrong(0, format!("Not enough arguments: the format string requires value {position}."));
         let value = values.get(position - 1).ok_or_else(missing)?;
         out.push_str(&verb.render(value).map_err(|detail| wrong(position, detail))?);
         affordable(out.len())?;
@@ -82,7 +83,11 @@ fn take_while<'t>(rest: &mut &'t str, characters: &str) -> &'t str {
 fn take_number(rest: &mut &str) -> Result<usize, String> {
     match take_while(rest, "0123456789") {
         "" => Ok(0),
-        digits => digits.parse().ok().filter(|n| *n <= MAX_WIDTH).ok_or(format!("Widths go up to {MAX_WIDTH}.")),
+        digits => digits
+            .parse()
+            .ok()
+            .filter(|n| *n <= MAX_WIDTH)
+            .ok_or(format!("A width or precision can be at most {MAX_WIDTH}.")),
     }
 }
 
@@ -100,10 +105,11 @@ impl<'t> Verb<'t> {
             *rest = after;
             position = Some(take_number(rest)?);
             let closed = rest.strip_prefix(']').filter(|_| !after.starts_with(['0', ']']));
-            *rest = closed.ok_or("A value is selected by its position, from 1: %[1]s.")?;
+            *rest = closed.ok_or("An argument index must be a number starting at 1, such as %[1]s.")?;
         }
         let letter = rest.chars().next().filter(|letter| "sqdxXobfeEgGtv".contains(*letter));
-        let letter = letter.ok_or("Unknown verb. Use %s %q %d %x %X %o %b %f %e %E %g %G %t %v, or %% for a %.")?;
+        let letter = letter
+            .ok_or("Unsupported format verb. Use %s %q %d %x %X %o %b %f %e %E %g %G %t %v, or %% for a literal %.")?;
         *rest = &rest[1..];
         Ok(Self { flags, width, precision, position, letter })
     }
@@ -113,7 +119,7 @@ impl<'t> Verb<'t> {
     }
 
     fn render(&self, value: &Value) -> Result<String, String> {
-        let needs = |what: &str| format!("%{} needs a {what}; this is a {}.", self.letter, value.type_name());
+        let needs = |what: &str| format!("%{} requires a {what}, but got a {}.", self.letter, value.type_name());
         Ok(match (self.letter, value) {
             ('v', Value::String(text)) if !self.has('#') => self.pad_text(text),
             ('v', Value::Number(number)) if !self.has('#') => {
@@ -132,7 +138,7 @@ impl<'t> Verb<'t> {
             ('f' | 'e' | 'E' | 'g' | 'G', _) => self.float(&value.to_number().ok_or_else(|| needs("number"))?),
             _ => {
                 let integer = value.to_number().ok_or_else(|| needs("number"))?.to_integer();
-                self.integer(&integer.ok_or_else(|| format!("%{} needs a whole number.", self.letter))?)
+                self.integer(&integer.ok_or_else(|| format!("%{} requires a whole number.", self.letter))?)
             }
         })
     }

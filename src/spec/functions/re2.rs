@@ -3,7 +3,7 @@
 //! The two differ in details. In RE2, `\d`, `\s`, `\w` and `\b` are ASCII only, a brace that starts no repetition is
 //! literal, and so are `[`, `&&` and a stray `-` inside a class. Errors never quote the pattern: it may be sensitive.
 
-/// The largest count in `{n,m}`.
+/// The maximum count in `{n,m}`.
 const MAX_REPEAT: u32 = 1000;
 const POSIX_CLASSES: &str = "alnum alpha ascii blank cntrl digit graph lower print punct space upper word xdigit";
 
@@ -99,7 +99,7 @@ impl<'p> Translator<'p> {
         }
         let after = self.rest.trim_start_matches(['i', 'm', 's', 'U', '-']);
         if !after.starts_with([':', ')']) {
-            return Err("the flags are i, m, s and U");
+            return Err("the supported flags are i, m, s and U");
         }
         let flags;
         (flags, self.rest) = self.rest.split_at(self.rest.len() - after.len() + 1);
@@ -203,7 +203,7 @@ impl<'p> Translator<'p> {
     }
 }
 
-/// The length of the `{n}`, `{n,}` or `{n,m}` at the start of a text, or 0.
+/// Returns the length of the `{n}`, `{n,}` or `{n,m}` at the start of `text`, or 0 if there is none.
 fn counted_repetition(text: &str) -> Translated<usize> {
     let Some(inside) = text.strip_prefix('{') else { return Ok(0) };
     let after = inside.trim_start_matches(|c: char| c.is_ascii_digit() || c == ',');
@@ -214,5 +214,9 @@ fn counted_repetition(text: &str) -> Translated<usize> {
         return Ok(0);
     }
     let is_allowed = |count: &str| count.is_empty() || count.parse().is_ok_and(|count: u32| count <= MAX_REPEAT);
-    if is_allowed(min) && is_allowed(max) { Ok(counts.len() + 2) } else { Err("repetition counts go up to 1000") }
+    if is_allowed(min) && is_allowed(max) {
+        Ok(counts.len() + 2)
+    } else {
+        Err("a repetition count can be at most 1000")
+    }
 }

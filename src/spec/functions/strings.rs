@@ -1,10 +1,10 @@
-//! Functions on text.
+//! String functions.
 
 use super::super::text::graphemes;
 use super::super::value::Value;
 use super::{Call, Function, Wrong, affordable, function, strings_to_list, wrong};
 
-/// The most spaces that `indent` adds to a line.
+/// The maximum number of spaces that `indent` adds to a line.
 const MAX_WIDTH: usize = 1000;
 
 pub const ALL: &[Function] = &[
@@ -50,7 +50,7 @@ fn join(call: &mut Call) -> Result<Value, Wrong> {
 
 fn indent(call: &mut Call) -> Result<Value, Wrong> {
     let width = usize::try_from(call.whole(0)?).ok().filter(|width| *width <= MAX_WIDTH);
-    let width = width.ok_or_else(|| wrong(0, format!("A number from 0 to {MAX_WIDTH} is needed here.")))?;
+    let width = width.ok_or_else(|| wrong(0, format!("Expected a number from 0 to {MAX_WIDTH}.")))?;
     let text = call.text(1)?;
     affordable(text.len() + text.matches('\n').count() * width)?;
     Ok(Value::String(text.replace('\n', &format!("\n{}", " ".repeat(width)))))
@@ -60,12 +60,12 @@ fn substr(call: &mut Call) -> Result<Value, Wrong> {
     let (text, offset, length) = (call.text(0)?, call.whole(1)?, call.whole(2)?);
     let clamped = |count: i128| usize::try_from(count.max(0)).unwrap_or(usize::MAX);
     let start = if offset < 0 { offset + graphemes(&text).count() as i128 } else { offset };
-    // OpenTofu also reads to the end when a negative offset comes with a length of 0.
+    // OpenTofu also reads to the end when the offset is negative and the length is 0.
     let length = if length < 0 || (length == 0 && offset < 0) { usize::MAX } else { clamped(length) };
     Ok(Value::String(graphemes(&text).skip(clamped(start)).take(length).collect()))
 }
 
-/// Case is mapped one character to one, as in Go: `ß` stays `ß`.
+/// Maps each character to exactly one character, as Go does: `ß` stays `ß`.
 fn upper(c: char) -> char {
     let mut mapped = c.to_uppercase();
     if mapped.len() == 1 { mapped.next().unwrap_or(c) } else { c }

@@ -1,4 +1,4 @@
-//! Specs that hold.
+//! Tests of valid specs.
 
 use insta::assert_debug_snapshot;
 
@@ -209,7 +209,7 @@ cluster "p" {
     let cluster = fixture.cluster();
     let unit_of = |member: &Member| match cluster.runtime_of(&member.name) {
         Runtime::Systemd(systemd) => (systemd.unit, systemd.ownership),
-        Runtime::Process(_) => panic!("another runtime"),
+        Runtime::Process(_) => panic!("unexpected runtime"),
     };
     let units: Vec<_> = cluster.members.iter().map(unit_of).collect();
     let expected = ["etcd@m1.service", "etcd@m2.service", "etcd-main.service"];
@@ -237,7 +237,7 @@ cluster "dev" {
     let urls: Vec<&str> = cluster.members.iter().filter_map(|member| member.client_url.as_deref()).collect();
     assert_eq!(urls, ["http://127.0.0.1:12379", "http://127.0.0.1:12479", "http://127.0.0.1:12579"]);
     assert!(cluster.members.iter().all(|member| matches!(member.connection, Connection::Local { .. })));
-    let Runtime::Process(process) = cluster.runtime else { panic!("another runtime") };
+    let Runtime::Process(process) = cluster.runtime else { panic!("unexpected runtime") };
     assert_eq!(process.dir, fixture.path().join("run").to_str().unwrap());
 }
 
@@ -284,7 +284,7 @@ fn relative_backups_lie_beside_the_spec() {
     assert_eq!(cluster.rollback_points.enabled, Toggle::Off);
 }
 
-/// It is read, and is no part of what a plan declares.
+/// The `drift` block is loaded, but is not part of the cluster that a plan stores.
 #[test]
 fn what_counts_as_drift_stands_beside_the_cluster() {
     let fixture = cluster_with(

@@ -1,4 +1,4 @@
-//! Texts and values by chance: nothing panics, values come back as they went in, layout keeps the meaning.
+//! Property tests: nothing panics, values round-trip, and formatting preserves meaning.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -13,7 +13,7 @@ use super::super::value::Value;
 use super::super::{format, json, parse, scan, text};
 use super::Fixture;
 
-/// A value as HCL writes it, and each of its parts between two texts.
+/// Writes a value as HCL, wrapping each element in `before` and `after`.
 fn write(value: &Value, (before, behind): (&str, &str), out: &mut String) {
     let part = |item: &Value, out: &mut String| {
         out.push_str(before);
@@ -78,7 +78,7 @@ fn any_value() -> impl Strategy<Value = Value> {
     })
 }
 
-/// Pieces of specs, put together by chance: nearer to the grammar than arbitrary characters are.
+/// Random sequences of spec fragments, which are closer to the grammar than arbitrary characters.
 fn pieces() -> impl Strategy<Value = String> {
     let words = prop::sample::select(vec![
         "cluster ",
@@ -165,8 +165,8 @@ fn survives(text: &str) {
         Ok(loaded) => assert!(!loaded.spec.clusters.is_empty()),
         Err(diagnostics) => {
             assert!(!diagnostics.0.is_empty());
-            assert!(!diagnostics.0.iter().any(|error| error.detail.contains("mistake in quorate")), "{diagnostics:?}");
-            // What is shown has no character that a terminal acts on.
+            assert!(!diagnostics.0.iter().any(|error| error.detail.contains("bug in quorate")), "{diagnostics:?}");
+            // The output contains no terminal control characters.
             let shown = fixture.render(&diagnostics.0);
             assert!(!shown.contains(|c| c != '\n' && c != '\t' && text::is_treacherous(c)), "{shown:?}");
         }
@@ -174,7 +174,7 @@ fn survives(text: &str) {
     if let Ok(once) = format(text) {
         assert_eq!(format(&once).as_deref(), Ok(once.as_str()));
     } else if let Err(error) = format(text) {
-        assert_ne!(error[0].summary, "Cannot be laid out", "{text:?}");
+        assert_ne!(error[0].summary, "Failed to format file", "{text:?}");
     }
 }
 

@@ -1,4 +1,4 @@
-//! `fmt`: what it makes of a text, and that doing it twice changes nothing.
+//! Tests of `fmt`: its output, and that it is idempotent.
 
 use insta::assert_snapshot;
 
@@ -27,7 +27,7 @@ fn comments_line_ends_and_empty_texts_are_kept() {
     assert_eq!(format("/* one\n   two */ a=1\n").unwrap(), "/* one\n   two */ a = 1\n");
 }
 
-/// Found by the fuzzer: together they are one number.
+/// Without the spaces, the tokens would merge into one number.
 #[test]
 fn a_dot_between_numbers_keeps_its_room() {
     assert_eq!(format("a = 8*1024 .  1024\nb = c . d\n").unwrap(), "a = 8 * 1024 . 1024\nb = c.d\n");

@@ -1,11 +1,12 @@
-//! Large, deep and hostile texts: an error or correct work, in bounded time and memory, on a small stack.
+//! Large, deeply nested and hostile input must load correctly or fail with an error, in limited time and memory and on
+//! a small stack.
 
 use std::time::{Duration, Instant};
 
 use super::super::{format, read_pipe, scan};
 use super::{Fixture, setting};
 
-/// Far above what any of these takes, far below what a mistake would take.
+/// Far longer than any of these tests takes, and far shorter than a runaway evaluation would.
 const BOUND: Duration = Duration::from_secs(20);
 
 fn summaries(fixture: &Fixture) -> Vec<String> {
@@ -78,18 +79,18 @@ fn more_levels_than_the_parser_takes_are_refused_and_not_run() {
 fn values_cannot_grow_without_end() {
     let doubling: String = (1..60).map(|n| format!("  a{n} = \"${{local.a{0}}}${{local.a{0}}}\"\n", n - 1)).collect();
     let texts = Fixture::new(&format!("locals {{\n  a0 = \"xxxxxxxxxxxxxxxx\"\n{doubling}}}\n"));
-    assert_eq!(summaries(&texts), ["The spec takes too much to evaluate"]);
+    assert_eq!(summaries(&texts), ["Evaluation limit exceeded"]);
     let lists: String = (1..60).map(|n| format!("  a{n} = [local.a{0}, local.a{0}]\n", n - 1)).collect();
     let lists = Fixture::new(&format!("locals {{\n  a0 = []\n{lists}}}\n"));
-    assert_eq!(summaries(&lists), ["The spec takes too much to evaluate"]);
+    assert_eq!(summaries(&lists), ["Evaluation limit exceeded"]);
     let loops = setting("[for a in range(1000) : [for b in range(1000) : [for c in range(1000) : a]]]");
-    assert_eq!(summaries(&loops), ["The spec takes too much to evaluate"]);
+    assert_eq!(summaries(&loops), ["Evaluation limit exceeded"]);
     let empty_loops = setting(
         "\"%{ for a in range(1000) }%{ for b in range(1000) }%{ for c in range(1000) }%{ endfor }%{ endfor }%{ endfor }\"",
     );
-    assert_eq!(summaries(&empty_loops), ["The spec takes too much to evaluate"]);
+    assert_eq!(summaries(&empty_loops), ["Evaluation limit exceeded"]);
     let tried = setting("can([for a in range(1000) : [for b in range(1000) : [for c in range(1000) : a]]])");
-    assert_eq!(summaries(&tried), ["The spec takes too much to evaluate"]);
+    assert_eq!(summaries(&tried), ["Evaluation limit exceeded"]);
     let tried = setting("try([for a in range(1000) : [for b in range(1000) : [for c in range(1000) : a]]], 1)");
     assert!(!summaries(&tried).is_empty());
     let replaced = setting(
@@ -106,9 +107,9 @@ fn deep_chains_of_locals_do_not_recurse() {
     assert_eq!(fixture.cluster().version.to_string(), "3.2.32");
     let nested: String = (1..5_000).map(|n| format!("  a{n} = [local.a{}]\n", n - 1)).collect();
     let fixture = Fixture::new(&format!("locals {{\n  a0 = []\n{nested}}}\n"));
-    assert_eq!(summaries(&fixture), ["Nested too deep"]);
+    assert_eq!(summaries(&fixture), ["Nesting too deep"]);
     let circle: String = (0..5_000).map(|n| format!("  a{n} = local.a{}\n", (n + 1) % 5_000)).collect();
-    assert_eq!(summaries(&Fixture::new(&format!("locals {{\n{circle}}}\n"))), ["Locals in a circle"]);
+    assert_eq!(summaries(&Fixture::new(&format!("locals {{\n{circle}}}\n"))), ["Cycle in local values"]);
 }
 
 #[test]
@@ -150,7 +151,7 @@ fn many_errors_are_counted_and_not_all_shown() {
     let members: String = (0..1_000).map(|n| format!("  member \"m{n}\" {{ address = \"{n}\" }}\n")).collect();
     let errors = Fixture::new(&format!("cluster \"p\" {{\n  version = \"3.2.32\"\n{members}}}\n")).errors();
     assert_eq!(errors.len(), 101);
-    assert_eq!(errors[100].summary, "900 more");
+    assert_eq!(errors[100].summary, "900 more not shown");
     let broken = "x = = 1\n".repeat(1_000);
     assert!(summaries(&Fixture::new(&broken)).len() <= 21);
     assert!(scan::scan(&"'".repeat(100_000)).faults.len() <= 20);
@@ -163,7 +164,7 @@ fn a_named_pipe_is_not_waited_for() {
     let made = std::process::Command::new("mkfifo").arg(&path).status().unwrap();
     assert!(made.success());
     let errors = fixture.errors();
-    assert_eq!(errors[0].detail, "It is not a regular file.");
+    assert_eq!(errors[0].detail, "The path is not a regular file.");
 }
 
 #[test]
@@ -173,7 +174,7 @@ fn an_error_at_a_wide_last_character_has_a_place() {
     }
 }
 
-/// As a shell makes them of `<(sops -d secrets.hclvars)`.
+/// A shell creates such a pipe for `<(sops -d secrets.hclvars)`.
 #[test]
 fn variable_values_come_through_a_pipe_once() {
     let fixture = Fixture::empty();

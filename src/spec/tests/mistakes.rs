@@ -1,10 +1,10 @@
-//! Mistakes as people make them, many at once: each is told where it stands, and none makes another.
+//! Realistic mistakes, several at a time. Each is reported at its location and causes no follow-on errors.
 
 use insta::assert_snapshot;
 
 use super::Fixture;
 
-/// The errors of a spec, one a line.
+/// Returns the spec followed by its errors, one per line.
 fn errors(spec: &str) -> String {
     let told = Fixture::new(spec).errors();
     let line = |error: &super::Diagnostic| {
@@ -129,10 +129,10 @@ fn a_file_that_only_terraform_reads() {
         Err(errors) => errors.0,
     };
     let says_so = |error: &super::Diagnostic| {
-        error.detail == "\"terraform.tfvars\" is not read by itself: call it terraform.auto.hclvars."
+        error.detail == "\"terraform.tfvars\" is not loaded automatically. Rename it to terraform.auto.hclvars."
     };
     assert!(told("notes").iter().any(says_so), "{:?}", told("notes"));
-    assert!(!told("main.tf").iter().any(says_so), "it is Terraform's own there");
+    assert!(!told("main.tf").iter().any(says_so), "next to main.tf, the file belongs to Terraform");
 }
 
 #[test]
@@ -149,7 +149,7 @@ fn what_hides_the_rest() {
 fn a_value_for_a_variable_whose_block_cannot_be_read() {
     let spec = "variable \"v\" {\n  type = string\n\ncluster \"p\" {\n  version = var.v\n  member \"m1\" { address = \"10.0.0.1\" }\n}\n";
     let told = Fixture::new(spec).file("a.auto.hclvars", "v = \"3.5.33\"\n").var("v", "3.5.33").errors();
-    assert_eq!(told.iter().map(|error| error.summary.as_str()).collect::<Vec<_>>(), ["Block without end"]);
+    assert_eq!(told.iter().map(|error| error.summary.as_str()).collect::<Vec<_>>(), ["Unclosed block"]);
 }
 
 #[test]
@@ -297,7 +297,7 @@ fn names_that_belong_elsewhere_in_a_cluster() {
     assert_snapshot!(specs.iter().map(|spec| Fixture::new(spec).options(&known).refusal()).collect::<String>());
 }
 
-/// Nobody can have said that they are sensitive.
+/// An undeclared variable cannot be marked sensitive, so it is assumed to be.
 #[test]
 fn values_of_variables_that_are_not_declared_are_not_shown() {
     let spec = "cluster \"q\" {\n  version = \"3.5.33\"\n  member \"m1\" { address = \"10.0.0.1\" }\n}\n";

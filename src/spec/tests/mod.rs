@@ -1,4 +1,4 @@
-//! Tests of the room as a whole: from files to a spec, or to what a person sees.
+//! Module-level tests, from source files to a spec or to rendered diagnostics.
 
 mod accepted;
 mod arbitrary;
@@ -18,7 +18,7 @@ use std::path::Path;
 use super::model::{Cluster, Spec};
 use super::{Diagnostic, Diagnostics, GivenOnLine, Inputs, Loaded, OptionName, Takes, load};
 
-/// A directory with the files of a spec.
+/// A temporary directory with spec files.
 pub struct Fixture {
     dir: tempfile::TempDir,
     inputs: Inputs,
@@ -30,11 +30,11 @@ impl Fixture {
     }
 
     pub fn empty() -> Self {
-        Self { dir: tempfile::tempdir().expect("a temporary directory can be made"), inputs: Inputs::default() }
+        Self { dir: tempfile::tempdir().expect("failed to create a temporary directory"), inputs: Inputs::default() }
     }
 
     pub fn file(self, name: &str, content: impl AsRef<[u8]>) -> Self {
-        std::fs::write(self.dir.path().join(name), content).expect("a temporary directory can be written to");
+        std::fs::write(self.dir.path().join(name), content).expect("failed to write to the temporary directory");
         self
     }
 
@@ -85,7 +85,7 @@ impl Fixture {
         }
     }
 
-    /// What a person sees, without the name of the temporary directory.
+    /// Renders the errors as the user sees them, without the temporary directory's name.
     pub fn refusal(&self) -> String {
         self.render(&self.errors())
     }
@@ -94,7 +94,7 @@ impl Fixture {
         let handler =
             miette::GraphicalReportHandler::new_themed(miette::GraphicalTheme::unicode_nocolor()).with_width(110);
         let mut out = String::new();
-        // The width of the directory's name would change where lines are broken.
+        // The length of the directory name would affect line wrapping.
         let dir = format!("{}/", self.path().display());
         for diagnostic in diagnostics {
             let mut shown = diagnostic.clone();
@@ -111,14 +111,14 @@ impl Fixture {
     }
 }
 
-/// A cluster that is fine, with something added to its block.
+/// Returns a valid cluster with `inside` added to its block.
 pub fn cluster_with(inside: &str) -> Fixture {
     Fixture::new(&format!(
         "cluster \"prod\" {{\n  version = \"3.2.32\"\n  member \"m1\" {{ address = \"10.0.0.11\" }}\n{inside}\n}}\n"
     ))
 }
 
-/// A cluster whose setting `x` is an expression: the way in for tests of expressions.
+/// Returns a cluster whose setting `x` is `expression`, for testing expressions.
 pub fn setting(expression: &str) -> Fixture {
     cluster_with(&format!("  settings = {{\n    x = {expression}\n  }}"))
 }

@@ -1,4 +1,4 @@
-//! Expressions and `fmt` against results recorded from OpenTofu by `tests/tools/record-opentofu`.
+//! Compares expressions and `fmt` with results recorded from OpenTofu by `tests/tools/record-opentofu`.
 
 use std::path::Path;
 
@@ -16,7 +16,7 @@ fn recorded(name: &str) -> String {
 struct Case {
     expression: String,
     opentofu: String,
-    /// Our result, where it is known to differ.
+    /// Our result, if it is known to differ.
     quorate: Option<String>,
 }
 
@@ -35,7 +35,7 @@ fn cases() -> Vec<Case> {
     cases
 }
 
-/// The value as JSON, or `error`.
+/// Returns the value as JSON, or `error`.
 fn evaluate(expression: &str) -> String {
     let (mut sources, mut reports) = (Sources::default(), Reports::default());
     let file = sources.add("", format!("x = {expression}\n"), Shown::Yes);
@@ -53,7 +53,11 @@ fn evaluate(expression: &str) -> String {
 fn expressions_give_the_recorded_results() {
     let mut wrong = Vec::new();
     for Case { expression, opentofu, quorate } in cases() {
-        assert_ne!(quorate.as_ref(), Some(&opentofu), "{expression} is marked as a difference, but is none");
+        assert_ne!(
+            quorate.as_ref(),
+            Some(&opentofu),
+            "{expression} is marked as a difference, but the results are equal"
+        );
         let (expected, actual) = (quorate.unwrap_or(opentofu), evaluate(&expression));
         if actual != expected {
             wrong.push(format!("{expression}\n  expected {expected}\n  actual   {actual}"));

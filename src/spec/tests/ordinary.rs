@@ -1,4 +1,4 @@
-//! Values and file names as people commonly write them.
+//! Tests of values and file names as users commonly write them.
 
 use super::super::Takes;
 use super::{Fixture, cluster_with, setting};
@@ -32,7 +32,7 @@ fn sizes_and_durations_in_settings_are_rewritten_for_etcd() {
     ] {
         assert_eq!(fixture(option, written).cluster().settings[option], expected);
     }
-    assert_eq!(fixture("snapshot-count", "10k").errors()[0].summary, "Wrong type");
+    assert_eq!(fixture("snapshot-count", "10k").errors()[0].summary, "Incorrect value type");
 }
 
 #[test]
@@ -53,9 +53,9 @@ fn the_error_for_a_minor_version_names_its_latest_patch() {
         fixture.errors().remove(0).detail
     };
     for version in ["\"3.6\"", "\"v3.6\"", "3.6"] {
-        assert!(detail(version).contains("Write \"3.6.14\""), "{version}");
+        assert!(detail(version).contains("Use \"3.6.14\""), "{version}");
     }
-    assert!(detail("\"9.9\"").contains("write all three numbers"));
+    assert!(detail("\"9.9\"").contains("specify all three numbers"));
 }
 
 #[test]
@@ -77,9 +77,9 @@ fn the_value_of_a_variable_may_be_a_constant_expression() {
     assert_eq!(x(with_variable("", "var.v").file("v.auto.hclvars", "v = true ? -(1) : 2\n")), "-1");
     assert_eq!(x(with_variable("type = list(string)", "var.v").var("v", "[2 * 3, \"a${1}\"]")), "6,a1");
     for (default, summary) in [
-        ("upper(\"a\")", "Not a plain value"),
-        ("path.module", "Not a plain value"),
-        ("3.5.33", "Not a plain value"),
+        ("upper(\"a\")", "Invalid constant value"),
+        ("path.module", "Invalid constant value"),
+        ("3.5.33", "Invalid constant value"),
         ("1 / 0", "Division by zero"),
     ] {
         assert_eq!(with_variable(&format!("default = {default}"), "var.v").errors()[0].summary, summary, "{default}");
@@ -104,7 +104,7 @@ fn balanced_brackets_beyond_the_limit_are_reported_as_too_deep() {
         let errors = setting(&format!("{}1{}", open.repeat(49), close.repeat(49))).errors();
         assert_eq!(
             errors.iter().map(|error| error.summary.as_str()).collect::<Vec<_>>(),
-            ["Nested too deep"],
+            ["Nesting too deep"],
             "{open}"
         );
     }

@@ -1,10 +1,10 @@
-//! Specs that do not hold, and exactly what a person sees of it. One snapshot a subject.
+//! Invalid specs and the exact diagnostics that the user sees, with one snapshot per topic.
 
 use insta::assert_snapshot;
 
 use super::{Fixture, Takes, cluster_with, setting};
 
-/// Renders what each of several specs is refused with.
+/// Renders the errors of each spec.
 fn all<'a>(specs: impl IntoIterator<Item = &'a str>, fixture: impl Fn(&str) -> Fixture) -> String {
     specs.into_iter().map(|spec| format!("──── {spec}\n{}", fixture(spec).refusal())).collect()
 }
@@ -33,7 +33,7 @@ fn texts_that_do_not_parse() {
     assert_snapshot!(all(specs, Fixture::new));
 }
 
-/// What members may share depends on the kind: nothing is held against them before it is known.
+/// Conflicts between members depend on the runtime type, so they are not checked while it is unknown.
 #[test]
 fn a_runtime_of_no_known_kind_is_the_only_error() {
     let shared = "  connection \"local\" {}\n  member \"m2\" {\n    address = \"10.0.0.11\"\n    client_url = \"http://10.0.0.11:1\"\n    peer_url = \"http://10.0.0.11:2\"\n  }\n";
@@ -52,7 +52,7 @@ fn only_the_first_of_several_syntax_errors_is_reported() {
     assert_snapshot!(fixture.refusal());
 }
 
-/// A quote that is missing leaves out its line, and what may be in it: nothing else.
+/// Each file reports its own syntax error.
 #[test]
 fn one_mistake_hides_no_other() {
     let broken = "cluster \"p\" {\n  version = \"3.2.32\n  member \"m1\" {\n    address = var.adress\n  }\n  member \"m2\" {\n    address = local.typo\n  }\n}\n";
@@ -61,7 +61,7 @@ fn one_mistake_hides_no_other() {
     assert_snapshot!(all.refusal());
 }
 
-/// Each in the second member of a spec with other mistakes.
+/// Each mistake is in the second member of a spec that has other mistakes too.
 #[test]
 fn unbalanced_quotes_and_brackets() {
     let members = [
@@ -89,7 +89,7 @@ fn unbalanced_quotes_and_brackets() {
 fn what_was_meant_is_told_where_it_stands() {
     let m = |n: u8| format!("  member \"m{n}\" {{ address = \"10.0.0.{n}\" }}\n");
     let specs = [
-        // The last inner block has no end; one brace too many; a brace that is missing at the start of a block.
+        // The cases include an unclosed last inner block, an extra brace and an unclosed parenthesis.
         format!("cluster \"p\" {{\n  version = var.w\n{}  member \"m3\" {{\n    address = \"10.0.0.13\"\n}}\n", m(1)),
         format!(
             "cluster \"p\" {{\n  version = \"3.2.32\"\n  connection \"ssh\" {{\n    user = \"d\"\n  }}\n  }}\n{}}}\n",
@@ -127,18 +127,18 @@ fn a_spec_is_checked_as_far_as_it_can_be_without_the_values_of_its_variables() {
     };
     let warnings = spec("").unwrap();
     assert_eq!(warnings.len(), 1);
-    assert!(warnings[0].detail.contains("not checked"));
+    assert!(warnings[0].detail.contains("not validated"));
     let wrong = spec("    adress = 1\n").unwrap_err();
     assert!(wrong.0.iter().any(|one| one.detail.contains("Did you mean address?")), "{wrong:?}");
 }
 
-/// Indents say where a block was meant to end.
+/// Indentation shows where a block was meant to end.
 #[test]
 fn a_missing_brace() {
     let inner = "cluster \"p\" {\n  version = \"3.2\"\n  member \"m1\" { address = \"10.0.0.1\" }\n  member \"m2\" {\n    adress = \"10.0.0.2\"\n  member \"m3\" { address = \"10.0.0.300\" }\n}\n";
     let last = "variable \"x\" { typo = 1 }\ncluster \"p\" {\n  version = \"3.2\"\n  member \"m1\" { address = \"10.0.0.1\" }\n";
     assert_snapshot!(all([inner, last], Fixture::new));
-    // Nothing is read into a file without indents.
+    // Nothing is inferred from a file without indentation.
     let flat = "cluster \"p\" {\nversion = \"3.2\"\nmember \"m1\" {\naddress = \"10.0.0.1\"\n}\n";
     assert_eq!(Fixture::new(flat).errors().len(), 1);
 }
@@ -534,7 +534,7 @@ fn what_follows_from_another_error_is_not_reported() {
 #[test]
 fn a_host_under_systemd_is_not_told_to_run_two_members() {
     let twice = cluster_with("  member \"m2\" { address = \"10.0.0.11\" }").refusal();
-    assert!(twice.contains("runs one member under systemd") && !twice.contains("client_url"), "{twice}");
+    assert!(twice.contains("systemd runtime supports one") && !twice.contains("client_url"), "{twice}");
 }
 
 #[test]
@@ -549,7 +549,7 @@ fn bounds_of_stalls_that_could_not_be_held() {
     assert_snapshot!(all(specs, cluster_with));
 }
 
-/// What is wrong with specs, one after the other.
+/// Renders the errors of each spec in turn.
 fn refusals(specs: &[&str]) -> String {
     specs.iter().map(|spec| format!("{spec}\n{}\n", Fixture::new(spec).refusal())).collect()
 }
@@ -605,7 +605,10 @@ fn two_clusters_at_one_address() {
     let beside = |more: &str| Fixture::new(&cluster("prod", "")).file("events.hcl", cluster("events", more));
     beside("    client_url = \"http://10.0.0.1:4001\"\n    peer_url = \"http://10.0.0.1:4002\"\n").spec();
     let other_unit = "    unit = \"etcd-events\"\n";
-    assert!(beside(other_unit).refusal().contains("Address of another cluster"), "quorate gives both the usual port");
+    assert!(
+        beside(other_unit).refusal().contains("Address used by another cluster"),
+        "both members get the default port"
+    );
     let adopted = |cluster: String| cluster.replace("  member", "  runtime \"systemd\" { adopt = true }\n  member");
     Fixture::new(&adopted(cluster("prod", ""))).file("events.hcl", adopted(cluster("events", other_unit))).spec();
     beside("    connection \"ssh\" {\n      host = \"other-site-m1\"\n    }\n").spec();

@@ -1,16 +1,16 @@
-//! Whatever is reported names a rule, and each rule is one that some spec breaks.
+//! Every diagnostic names a rule, and every rule can be violated by some spec.
 
 use std::collections::BTreeSet;
 
 use super::super::{RULES, SpecRule};
 use super::{Fixture, cluster_with, setting};
 
-/// A spec whose setting is a variable, declared so.
+/// Returns a spec whose setting uses a variable declared with `body`.
 fn variable(body: &str) -> Fixture {
     setting("var.x").file("variables.hcl", format!("variable \"x\" {{\n{body}\n}}\n"))
 }
 
-/// For each rule a spec that breaks it; none breaks `Internal`.
+/// Returns a spec that violates each rule, except `Internal`.
 fn one_of_each() -> Vec<(SpecRule, Fixture)> {
     let slo = "  rollout {\n    availability = \"off\"\n    slo {\n      max_stall = \"2s\"\n    }\n  }";
     let condition = "  validation {\n    condition = var.x < 10\n    error_message = \"At most nine.\"\n  }";
@@ -48,7 +48,7 @@ fn each_rule_is_broken_by_some_spec_and_shown_by_its_name() {
     for (rule, fixture) in &specs {
         let errors = fixture.errors();
         let named: BTreeSet<SpecRule> = errors.iter().map(|error| error.rule).collect();
-        assert!(named.contains(rule), "{rule:?}, not {named:?}: {}", fixture.render(&errors));
+        assert!(named.contains(rule), "expected {rule:?}, got {named:?}: {}", fixture.render(&errors));
         let shown = fixture.render(&errors);
         assert!(shown.lines().any(|line| line == rule.name()), "{rule:?} is not named: {shown}");
     }

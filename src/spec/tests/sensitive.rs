@@ -1,4 +1,4 @@
-//! The keys of a sensitive map are as secret as its values.
+//! The keys of a sensitive map are as sensitive as its values.
 
 use super::{Fixture, setting};
 
@@ -60,5 +60,5 @@ fn a_failing_expression_does_not_show_the_keys() {
 fn an_error_still_names_the_attributes_of_the_declared_type() {
     let fixture =
         with_variable("  type = map(object({ port = number }))", "1").var("v", "{ hunter2 = { port = \"x\" } }");
-    assert!(fixture.errors()[0].detail.contains("at a sensitive key: at \"port\": a number is needed"));
+    assert!(fixture.errors()[0].detail.contains("at a sensitive key: at \"port\": expected number"));
 }

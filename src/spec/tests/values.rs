@@ -1,4 +1,4 @@
-//! Variables: where values come from, what is wrong with them, and that sensitive ones are never seen.
+//! Tests of variables: the sources of values, invalid values, and that sensitive values are never shown.
 
 use insta::assert_snapshot;
 
@@ -31,7 +31,7 @@ fn later_sources_win() {
     assert_eq!(x(&fixture), "file two");
     fixture = fixture.var("x", "first").var("x", "second");
     assert_eq!(x(&fixture), "second");
-    // As in Terraform: the later one, whether it is a value or a file.
+    // As in Terraform, the last argument wins, whether it is `-var` or `-var-file`.
     fixture = fixture.var_file("one.hclvars");
     assert_eq!(x(&fixture), "file one");
     fixture = fixture.var("x", "third");
@@ -118,7 +118,7 @@ fn conditions_are_checked() {
 
 const SECRET: &str = "hunter2-correct-horse";
 
-/// Every way in which a sensitive value can end in an error: it is in no message, and not in the JSON of it.
+/// Covers every way that a sensitive value can cause an error. It must not appear in any message or its JSON.
 #[test]
 fn sensitive_values_are_never_shown() {
     let uses = [
@@ -208,7 +208,7 @@ fn broken_files_do_not_show_what_may_be_secret() {
         let fixture = secret().file(name, &content).var_file(name);
         assert_hidden(&fixture, &content);
     }
-    // A default of a sensitive variable stands in the spec itself.
+    // The default of a sensitive variable is in the spec itself.
     let fixture = Fixture::new(CLUSTER).file(
         "v.hcl",
         format!("variable \"x\" {{\n  sensitive = true\n  type = number\n  default = \"{SECRET}\"\n}}\n"),
@@ -229,7 +229,7 @@ fn a_password_reaches_the_client_and_stands_in_no_plan() {
     let client = &cluster.client;
     let login = client.login.as_ref().unwrap();
     assert_eq!((login.user.as_str(), &login.password), ("root", &Password::Inline(SECRET.to_owned())));
-    assert!(serde_json::to_string(client).is_err(), "a password that is not sealed is not written");
+    assert!(serde_json::to_string(client).is_err(), "an unsealed password must not be serializable");
     let sealed = cluster.sealed();
     let stored = serde_json::to_string(&sealed.client).unwrap();
     assert!(stored.contains("root") && sealed.has_sealed(), "{stored}");
@@ -259,11 +259,11 @@ fn what_may_be_secret_in_the_url_of_a_release_stands_in_no_plan() {
 #[test]
 fn a_login_that_cannot_be_one_is_refused_without_being_shown() {
     for (lines, words) in [
-        ("user = \"root\"", "Half a login"),
-        ("password = var.password", "Half a login"),
+        ("user = \"root\"", "Incomplete credentials"),
+        ("password = var.password", "Incomplete credentials"),
         ("user = \"root\"\n    password = \"${var.password}\\n\"", "chomp(file"),
-        ("user = \"root\"\n    password = \"\"", "The password is empty"),
-        ("user = \"\"\n    password = var.password", "No user"),
+        ("user = \"root\"\n    password = \"\"", "The password must not be empty"),
+        ("user = \"\"\n    password = var.password", "Empty user name"),
         ("user = var.password\n    password = var.password", "Sensitive value"),
         ("user = \"root\"\n    password = [var.password]", "password"),
     ] {

@@ -1,4 +1,4 @@
-//! What is not as it is declared, or not well, for people and for programs.
+//! Renders drift and health findings as text, JSON, Markdown and JUnit.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -31,11 +31,7 @@ pub fn drift_text(drift: &Drift, style: Style) -> String {
     };
     page.text(0, tone, &headline(drift));
     if let Some(run) = &drift.under_way {
-        page.text(
-            2,
-            Tone::Warn,
-            &format!("Run {run} goes on right now: what it changes is neither as it was nor as it will be."),
-        );
+        page.text(2, Tone::Warn, &format!("Run {run} is in progress, so some findings may be temporary."));
     }
     for (place, finding) in drift.findings.iter().enumerate() {
         page.blank();
@@ -56,25 +52,25 @@ pub fn drift_text(drift: &Drift, style: Style) -> String {
     page.finish()
 }
 
-/// In one sentence.
+/// Summarizes the result in one line.
 pub(in crate::view) fn headline(drift: &Drift) -> String {
     if drift.is_none() {
-        return format!("Cluster {}: no drift. It is as declared, at {}.", drift.cluster, drift.declared);
+        return format!("Cluster {} has no drift, and is at the declared version {}.", drift.cluster, drift.declared);
     }
     let critical = match drift.count(Severity::Critical) {
         0 => String::new(),
-        number => format!(", {number} of them critical"),
+        number => format!(" ({number} critical)"),
     };
-    format!("Cluster {}: drift. {}{critical}.", drift.cluster, count(drift.findings.len(), "finding", "findings"))
+    format!("Cluster {} has drifted: {}{critical}.", drift.cluster, count(drift.findings.len(), "finding", "findings"))
 }
 
-/// How many checks there were, and how they came out.
+/// Counts the checks by outcome.
 pub(in crate::view) fn tally(drift: &Drift) -> String {
     let of = |wanted: fn(&Outcome) -> bool| drift.checks.iter().filter(|made| wanted(&made.outcome)).count();
-    let mut parts = vec![format!("{} hold", of(|outcome| *outcome == Outcome::Holds))];
+    let mut parts = vec![format!("{} passed", of(|outcome| *outcome == Outcome::Holds))];
     match of(|outcome| *outcome == Outcome::Found) {
         0 => {}
-        found => parts.push(format!("{found} found something")),
+        found => parts.push(format!("{found} failed")),
     }
     match of(|outcome| *outcome == Outcome::Ignored) {
         0 => {}
@@ -82,17 +78,17 @@ pub(in crate::view) fn tally(drift: &Drift) -> String {
     }
     match of(|outcome| matches!(outcome, Outcome::NotMade { .. })) {
         0 => {}
-        not_made => parts.push(format!("{not_made} could not be made")),
+        not_made => parts.push(format!("{not_made} skipped")),
     }
     format!(
-        "{}: {}. Looked at {}.",
+        "{}: {}. Checked at {}.",
         count(drift.checks.len(), "check", "checks"),
         parts.join(", "),
         whole_second(&drift.looked_at)
     )
 }
 
-/// The checks that were left out, each line with its label: those that the spec ignores, and those that could not be made, by the reason.
+/// Returns labeled lines for the checks that the spec ignores, and for the skipped checks grouped by reason.
 pub(in crate::view) fn left_out(drift: &Drift) -> Vec<(&'static str, String)> {
     let mut ignored: BTreeSet<&str> = BTreeSet::new();
     let mut reasons: BTreeMap<String, Vec<&str>> = BTreeMap::new();
@@ -108,13 +104,13 @@ pub(in crate::view) fn left_out(drift: &Drift) -> Vec<(&'static str, String)> {
     }
     let meant = (!ignored.is_empty()).then(|| {
         let names: Vec<&str> = ignored.into_iter().collect();
-        ("ignored", format!("{}: the spec says that what they would find is meant", names.join(", ")))
+        ("ignored", format!("{} (ignored in the spec)", names.join(", ")))
     });
-    let open = reasons.into_iter().map(|(why, checks)| ("not made", format!("{}: {why}", checks.join(", "))));
+    let open = reasons.into_iter().map(|(why, checks)| ("skipped", format!("{}: {why}", checks.join(", "))));
     meant.into_iter().chain(open).collect()
 }
 
-/// Whom a finding is about.
+/// Returns the member or cluster that a finding is about.
 pub(in crate::view) fn whom(finding: &Finding) -> String {
     let host = finding.host.as_deref().filter(|_| finding.member.is_some());
     words::whom(finding.member.as_ref(), host)
@@ -132,7 +128,7 @@ pub(in crate::view) fn write_finding(page: &mut Page, number: usize, finding: &F
     }
 }
 
-/// One look of many, for a log: a line, and one for each finding.
+/// Renders one scheduled check for a log: a summary line, and one line per finding.
 #[must_use]
 pub fn look_text(last: &Last, style: Style) -> String {
     let mut page = Page::new(style);
@@ -140,7 +136,7 @@ pub fn look_text(last: &Last, style: Style) -> String {
     let at = &[cell(Tone::Faint, &at, at.len() + 1)];
     match &last.drift {
         Err(trouble) => {
-            page.row(0, at, Tone::Bad, &format!("cannot look: {}", trouble.seen));
+            page.row(0, at, Tone::Bad, &format!("check failed: {}", trouble.seen));
             for what in &trouble.todo {
                 page.row(2, &[cell(Tone::Strong, "do:", 4)], Tone::Plain, what);
             }
@@ -156,12 +152,12 @@ pub fn look_text(last: &Last, style: Style) -> String {
     page.finish()
 }
 
-/// For a pull request or a chat: one table, declared and found side by side.
+/// Renders a table of declared and observed values, for a pull request or a chat.
 #[must_use]
 pub fn drift_markdown(drift: &Drift) -> String {
     let mut out = format!("### {}\n\n", markdown(&headline(drift)));
     if let Some(run) = &drift.under_way {
-        out.push_str(&format!("Run {} goes on right now.\n\n", markdown(run)));
+        out.push_str(&format!("Run {} is in progress.\n\n", markdown(run)));
     }
     if !drift.is_none() {
         out.push_str("| severity | where | check | declared | found | what to do |\n|---|---|---|---|---|---|\n");
@@ -180,7 +176,7 @@ pub fn drift_markdown(drift: &Drift) -> String {
     out
 }
 
-/// A sentence of quorate's own, in which commands stand between backticks.
+/// Escapes one of quorate's own sentences, and keeps its backticked commands as code.
 fn markdown_with_code(text: &str) -> String {
     let parts: Vec<&str> = text.split('`').collect();
     if parts.len().is_multiple_of(2) {
@@ -193,17 +189,17 @@ fn markdown_with_code(text: &str) -> String {
     each.collect()
 }
 
-/// Text that Markdown takes for nothing else, in one line, also inside a table.
+/// Escapes text as a single Markdown line that is also safe in a table.
 fn markdown(text: &str) -> String {
     let mut out = String::new();
     for c in escape(text).chars() {
         match c {
-            // HTML is Markdown as well, and a backslash does not keep every reader from it.
+            // Markdown allows HTML, and some renderers ignore a backslash before it.
             '&' => out.push_str("&amp;"),
             '<' => out.push_str("&lt;"),
             '>' => out.push_str("&gt;"),
             '|' => out.push_str("&#124;"),
-            // A mention of somebody.
+            // Avoid mentioning a user.
             '@' => out.push_str("&#64;"),
             '\\' | '`' | '*' | '_' | '{' | '}' | '[' | ']' | '(' | ')' | '#' | '!' | '~' | '$' => {
                 out.push('\\');
@@ -215,7 +211,7 @@ fn markdown(text: &str) -> String {
     out
 }
 
-/// Of a look that could not be taken: one test case, which ended in an error.
+/// Renders a failed check as a single JUnit test case with an error.
 #[must_use]
 pub fn drift_junit_failed(cluster: &str, why: &str, at: OffsetDateTime) -> String {
     let name = xml(format!("drift of {cluster}").trim_end_matches(" of "));
@@ -231,7 +227,7 @@ pub fn drift_junit_failed(cluster: &str, why: &str, at: OffsetDateTime) -> Strin
     )
 }
 
-/// As JUnit writes it, for CI: each check a test case, the members as classes.
+/// Renders JUnit XML for CI, with a test case for each check and a class for each member.
 #[must_use]
 pub fn drift_junit(drift: &Drift) -> String {
     let count = |wanted: fn(&Outcome) -> bool| drift.checks.iter().filter(|made| wanted(&made.outcome)).count();
@@ -256,7 +252,7 @@ pub fn drift_junit(drift: &Drift) -> String {
         match &made.outcome {
             Outcome::Holds => out.push_str(&format!("{head}/>\n")),
             Outcome::Ignored => {
-                out.push_str(&format!("{head}><skipped message=\"the spec ignores it\"/></testcase>\n"))
+                out.push_str(&format!("{head}><skipped message=\"ignored in the spec\"/></testcase>\n"))
             }
             Outcome::NotMade { why } => {
                 out.push_str(&format!("{head}><skipped message=\"{}\"/></testcase>\n", xml(why)))
@@ -267,7 +263,8 @@ pub fn drift_junit(drift: &Drift) -> String {
                     .iter()
                     .filter(|finding| finding.check == made.check && finding.member == made.member);
                 out.push_str(&format!("{head}>\n"));
-                // One check is one test case: readers take the first failure for all of it.
+                // Merge the findings into one failure, because JUnit readers show only the first failure of a test
+                // case.
                 let own: Vec<&Finding> = own.collect();
                 let message = own.iter().map(|finding| finding.found.as_str()).collect::<Vec<_>>().join("; ");
                 let severity = own.first().map_or("", |finding| finding.severity.word());
@@ -289,12 +286,12 @@ pub fn drift_junit(drift: &Drift) -> String {
     out
 }
 
-/// For an attribute or an element, in one line. Control characters, which XML has no way to write, are written out.
+/// Escapes one line for an attribute or an element. Control characters, which XML cannot represent, are made visible.
 fn xml(text: &str) -> String {
     xml_lines(&escape(text))
 }
 
-/// Text that is escaped line by line already.
+/// Escapes XML in text whose control characters are already escaped.
 fn xml_lines(text: &str) -> String {
     let mut out = String::new();
     for c in text.chars() {
@@ -304,7 +301,7 @@ fn xml_lines(text: &str) -> String {
             '>' => out.push_str("&gt;"),
             '"' => out.push_str("&quot;"),
             '\'' => out.push_str("&apos;"),
-            // Not a character of XML.
+            // Not valid XML characters.
             '\u{fffe}' | '\u{ffff}' => out.extend(c.escape_unicode()),
             c => out.push(c),
         }

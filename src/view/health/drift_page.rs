@@ -1,4 +1,4 @@
-//! The last look as a page of HTML, for `drift -every -listen`. No script, nothing from elsewhere.
+//! The HTML status page of `drift -every -listen`. It has no scripts or external resources.
 
 use crate::drift::latest::Last;
 use crate::drift::{Drift, Severity};
@@ -7,7 +7,7 @@ use crate::units::escape::escape;
 use crate::view::health::drift::{headline, left_out, tally, whom};
 use crate::view::terminal::words::{lasting, span};
 
-/// How often a browser asks again, in seconds.
+/// The browser's refresh interval, in seconds.
 const REFRESH: u32 = 60;
 
 const STYLE: &str = "\
@@ -20,17 +20,17 @@ th,td{text-align:left;vertical-align:top;padding:.4rem .6rem;border-bottom:1px s
 @media (max-width:40rem){thead{display:none}tr,td{display:block;border:0;padding:.1rem 0}tr{border-bottom:1px solid #8886;padding:.5rem 0}}\
 footer{color:#888;font-size:.85rem;margin-top:2rem}";
 
-/// The whole page. `every`: how often is looked.
+/// Renders the page. `every` is the check interval.
 #[must_use]
 pub fn page_html(last: Option<&Last>, every: Span) -> String {
     let cluster = last.and_then(|last| last.cluster.as_ref()).map_or("", |cluster| cluster.as_str());
     let mut body = String::new();
     match last.map(|last| (last, &last.drift)) {
-        None => body.push_str("<h1>The first look is under way</h1>\n"),
+        None => body.push_str("<h1>The first check is in progress</h1>\n"),
         Some((_, Ok(drift))) => write_drift(&mut body, drift),
         Some((_, Err(trouble))) => {
             body.push_str(&format!(
-                "<h1 class=\"critical\">Cluster {} cannot be looked at</h1>\n<p>{}</p>\n",
+                "<h1 class=\"critical\">Cannot check cluster {}</h1>\n<p>{}</p>\n",
                 html(cluster),
                 html(&trouble.seen)
             ));
@@ -43,8 +43,8 @@ pub fn page_html(last: Option<&Last>, every: Span) -> String {
     if let Some(last) = last {
         let counts = last.counts;
         body.push_str(&format!(
-            "<footer>One look every {}; the last took {}. Since the start: {} looks, {} failed; {} notices, {} failed. \
-             <a href=\"metrics\">metrics</a></footer>\n",
+            "<footer>Checks run every {}, and the last took {}. Since startup: {} checks, {} failed; {} \
+             notifications, {} failed. <a href=\"metrics\">metrics</a></footer>\n",
             html(&span(every)),
             html(&lasting(last.took)),
             counts.looks,
@@ -70,7 +70,7 @@ fn write_drift(body: &mut String, drift: &Drift) {
     };
     body.push_str(&format!("<h1 class=\"{class}\">{}</h1>\n", html(&headline(drift))));
     if let Some(run) = &drift.under_way {
-        body.push_str(&format!("<p class=\"warning\">Run {} goes on right now.</p>\n", html(run)));
+        body.push_str(&format!("<p class=\"warning\">Run {} is in progress.</p>\n", html(run)));
     }
     if !drift.is_none() {
         body.push_str(
@@ -98,7 +98,7 @@ fn write_drift(body: &mut String, drift: &Drift) {
     }
 }
 
-/// Text in an element or an attribute.
+/// Escapes text for an element or an attribute.
 fn html(text: &str) -> String {
     let mut out = String::new();
     for c in escape(text).chars() {

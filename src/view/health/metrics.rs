@@ -1,4 +1,4 @@
-//! Drift as Prometheus reads it: the text format, for a node exporter's folder or for `/metrics`.
+//! Drift metrics in the Prometheus text format, for the node exporter's textfile collector or `/metrics`.
 
 use std::time::Duration;
 
@@ -9,23 +9,23 @@ use crate::drift::latest::Last;
 use crate::drift::{Drift, Outcome, Severity};
 use crate::units::escape::escape;
 
-/// What came of a look, for metrics.
+/// The result of a drift check, for metrics.
 #[derive(Debug, Clone, Copy)]
 pub enum Looked<'a> {
     Seen(&'a Drift),
-    /// It could not be taken.
+    /// The check failed.
     Failed,
 }
 
-/// All metrics of one cluster. `took` is how long the look was, `at` when it ended.
+/// Renders all metrics of one cluster. `took` is the check's duration, and `at` its end time.
 #[must_use]
 pub fn drift_metrics(cluster: &str, looked: Looked<'_>, took: Duration, at: OffsetDateTime) -> String {
     let mut page = Metrics { out: String::new(), cluster: label(cluster) };
-    page.head("quorate_drift_up", "1 if the last look could be taken, else 0.");
+    page.head("quorate_drift_up", "Whether the last drift check completed (1) or failed (0).");
     page.line("quorate_drift_up", "", if matches!(looked, Looked::Seen(_)) { "1" } else { "0" });
-    page.head("quorate_drift_looked_at_seconds", "When the last look ended, in seconds since 1970.");
+    page.head("quorate_drift_looked_at_seconds", "Unix time at which the last drift check ended.");
     page.line("quorate_drift_looked_at_seconds", "", &at.unix_timestamp().to_string());
-    page.head("quorate_drift_look_duration_seconds", "How long the last look took.");
+    page.head("quorate_drift_look_duration_seconds", "Duration of the last drift check, in seconds.");
     page.line("quorate_drift_look_duration_seconds", "", &format!("{:.3}", took.as_secs_f64()));
     if let Looked::Seen(drift) = looked {
         page.seen(drift);
@@ -33,8 +33,8 @@ pub fn drift_metrics(cluster: &str, looked: Looked<'_>, took: Duration, at: Offs
     page.out
 }
 
-/// Metrics of the service: the last look, and what is counted since the start. Before the first look there are only the
-/// counters, which stand at 0.
+/// Renders the service's metrics: the last check, and counters since startup. Before the first check there are only the
+/// counters, at 0.
 #[must_use]
 pub fn watch_metrics(last: Option<&Last>) -> String {
     let counts = last.map(|last| last.counts).unwrap_or_default();
@@ -47,10 +47,18 @@ pub fn watch_metrics(last: Option<&Last>) -> String {
         None => String::new(),
     };
     for (name, help, value) in [
-        ("quorate_drift_looks_total", "Looks since the start.", counts.looks),
-        ("quorate_drift_looks_failed_total", "Looks that could not be taken.", counts.failed_looks),
-        ("quorate_drift_notices_total", "Notices to a webhook or an Alertmanager since the start.", counts.notices),
-        ("quorate_drift_notices_failed_total", "Notices that did not get through.", counts.failed_notices),
+        ("quorate_drift_looks_total", "Total number of drift checks.", counts.looks),
+        (
+            "quorate_drift_looks_failed_total",
+            "Total number of drift checks that failed to complete.",
+            counts.failed_looks,
+        ),
+        ("quorate_drift_notices_total", "Total number of notifications to a webhook or Alertmanager.", counts.notices),
+        (
+            "quorate_drift_notices_failed_total",
+            "Total number of notifications that could not be delivered.",
+            counts.failed_notices,
+        ),
     ] {
         out.push_str(&format!("# HELP {name} {help}\n# TYPE {name} counter\n{name} {value}\n"));
     }
@@ -73,14 +81,15 @@ impl Metrics {
     }
 
     fn seen(&mut self, drift: &Drift) {
-        self.head("quorate_drift_findings", "Findings of the last look, by severity.");
+        self.head("quorate_drift_findings", "Number of findings in the last drift check, by severity.");
         for severity in [Severity::Critical, Severity::Warning] {
             let labels = format!("severity=\"{}\"", severity.word());
             self.line("quorate_drift_findings", &labels, &drift.count(severity).to_string());
         }
         self.head(
             "quorate_drift_finding",
-            "Findings of the last look, by check and member; member is empty for the whole cluster.",
+            "Number of findings in the last drift check, by check and member. The member is empty for cluster-wide \
+             findings.",
         );
         for made in drift.checks.iter().filter(|made| made.outcome == Outcome::Found) {
             let member = made.member.as_ref().map(|member| label(member.as_str())).unwrap_or_default();
@@ -93,7 +102,7 @@ impl Metrics {
             );
             self.line("quorate_drift_finding", &labels, &own.count().to_string());
         }
-        self.head("quorate_drift_checks", "Checks of the last look, by how they came out.");
+        self.head("quorate_drift_checks", "Number of individual checks in the last drift check, by outcome.");
         let word_of = |outcome: &Outcome| match outcome {
             Outcome::Holds => "holds",
             Outcome::Found => "found",
@@ -104,12 +113,9 @@ impl Metrics {
             let number = drift.checks.iter().filter(|made| word_of(&made.outcome) == word).count();
             self.line("quorate_drift_checks", &format!("outcome=\"{word}\""), &number.to_string());
         }
-        self.head("quorate_drift_run_under_way", "1 while a run changes the cluster, else 0.");
+        self.head("quorate_drift_run_under_way", "Whether a run is changing the cluster (1) or not (0).");
         self.line("quorate_drift_run_under_way", "", if drift.under_way.is_some() { "1" } else { "0" });
-        self.head(
-            "quorate_certificate_not_after_seconds",
-            "When a certificate of a member ends, in seconds since 1970.",
-        );
+        self.head("quorate_certificate_not_after_seconds", "Unix time at which a member's certificate expires.");
         for end in &drift.certificates {
             let Some(at) = seconds(&end.not_after) else { continue };
             let labels = format!(
@@ -121,7 +127,7 @@ impl Metrics {
             self.line("quorate_certificate_not_after_seconds", &labels, &at.to_string());
         }
         if let Some(at) = drift.newest_backup.as_deref().and_then(seconds) {
-            self.head("quorate_backup_newest_seconds", "When the newest backup was taken, in seconds since 1970.");
+            self.head("quorate_backup_newest_seconds", "Unix time at which the newest backup was taken.");
             self.line("quorate_backup_newest_seconds", "", &at.to_string());
         }
     }
@@ -131,7 +137,7 @@ fn seconds(moment: &str) -> Option<i64> {
     Some(OffsetDateTime::parse(moment, &Rfc3339).ok()?.unix_timestamp())
 }
 
-/// The value of a label: hidden characters are written out, the three that the format knows are escaped.
+/// Escapes a label value: hidden characters are made visible, and the format's three special characters are escaped.
 fn label(text: &str) -> String {
     escape(text).replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n")
 }

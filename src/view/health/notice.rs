@@ -1,4 +1,4 @@
-//! What is sent when something changed: to a webhook, and to an Alertmanager.
+//! The payloads of change notifications, for a webhook and for Alertmanager.
 
 use serde_json::{Value, json};
 use time::format_description::well_known::Rfc3339;
@@ -9,7 +9,7 @@ use crate::drift::{Drift, Finding, Severity};
 use crate::view::health::drift::{headline, whom};
 use crate::view::output::{Output, Reachability};
 
-/// The change, for a webhook. `text` is one line for people, as chat programs take it.
+/// Renders a change for a webhook. `text` is a one-line summary, in the field that chat services display.
 #[must_use]
 pub fn change_json(cluster: &str, at: OffsetDateTime, drift: Option<&Drift>, change: &Change) -> Value {
     let (sight, why) = match &change.sight {
@@ -34,9 +34,9 @@ fn line(cluster: &str, drift: Option<&Drift>, change: &Change) -> String {
     let Some(drift) = drift else {
         let why = match &change.sight {
             Sight::Lost { why } => why.as_str(),
-            Sight::AsBefore | Sight::Back => "not known why",
+            Sight::AsBefore | Sight::Back => "unknown reason",
         };
-        return format!("Cluster {cluster}: cannot be looked at: {why}");
+        return format!("Cannot check cluster {cluster}: {why}");
     };
     let named = |findings: &[Finding]| {
         let each = findings.iter().map(|finding| format!("{}: {}", whom(finding), finding.check.name()));
@@ -47,26 +47,26 @@ fn line(cluster: &str, drift: Option<&Drift>, change: &Change) -> String {
         text.push_str(&format!(" New: {}.", named(&change.appeared)));
     }
     if !change.gone.is_empty() {
-        text.push_str(&format!(" Gone: {}.", named(&change.gone)));
+        text.push_str(&format!(" Resolved: {}.", named(&change.gone)));
     }
     text
 }
 
-/// One alert of an Alertmanager.
+/// An Alertmanager alert.
 pub enum Alert<'a> {
     Finding {
         finding: &'a Finding,
         since: &'a str,
     },
-    /// Nobody could look.
+    /// The drift check failed.
     Blind {
         why: &'a str,
         since: &'a str,
     },
 }
 
-/// As `POST /api/v2/alerts` takes them. Those that are over end now; the others when nobody has told of them again for
-/// `holds`.
+/// Renders the body of `POST /api/v2/alerts`. Resolved alerts end now. Active ones expire after `holds` unless they are
+/// sent again.
 #[must_use]
 pub fn alerts_json(
     cluster: &str,
@@ -86,7 +86,7 @@ fn alert_json(cluster: &str, alert: &Alert<'_>, until: OffsetDateTime) -> Value 
     match alert {
         Alert::Blind { why, since } => json!({
             "labels": { "alertname": "QuorateLookFailed", "cluster": cluster, "severity": Severity::Critical.word() },
-            "annotations": { "summary": format!("cluster {cluster} cannot be looked at"), "found": why },
+            "annotations": { "summary": format!("cannot check cluster {cluster}"), "found": why },
             "startsAt": since,
             "endsAt": ends,
         }),
@@ -98,7 +98,7 @@ fn alert_json(cluster: &str, alert: &Alert<'_>, until: OffsetDateTime) -> Value 
                 "check": check.name(),
                 "severity": finding.severity.word(),
             });
-            // An empty label is none.
+            // Omit empty labels, which Alertmanager treats as absent.
             if let Some(member) = member {
                 labels["member"] = json!(member);
             }
@@ -121,6 +121,6 @@ fn alert_json(cluster: &str, alert: &Alert<'_>, until: OffsetDateTime) -> Value 
 }
 
 fn moment(at: OffsetDateTime) -> String {
-    // Fails for years beyond 9999 only.
+    // Fails only for years after 9999.
     at.format(&Rfc3339).unwrap_or_default()
 }

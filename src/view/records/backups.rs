@@ -1,10 +1,10 @@
-//! Backups in a list.
+//! Renders lists of backups.
 
 use crate::session::BackupSummary;
 use crate::view::terminal::page::{Page, Style, Tone, cell};
 use crate::view::terminal::words::{checks, count, grouped};
 
-/// Backups, each with where it is and how far it was verified.
+/// Renders each backup with its location and verification results.
 #[must_use]
 pub fn backups_text(backups: &[BackupSummary], style: Style) -> String {
     let mut page = Page::new(style);
@@ -23,9 +23,9 @@ pub(in crate::view) fn write_backup(page: &mut Page, backup: &BackupSummary) {
     let taken =
         format!("{} from {}, etcd {}{revision}, {}", backup.taken_at, backup.member, backup.version, backup.size);
     page.row(2, &[cell(Tone::Faint, "taken", LABEL)], Tone::Plain, &taken);
-    page.row(2, &[cell(Tone::Faint, "where", LABEL)], Tone::Plain, &backup.dir);
+    page.row(2, &[cell(Tone::Faint, "path", LABEL)], Tone::Plain, &backup.dir);
     if backup.checks.is_empty() {
-        page.row(2, &[cell(Tone::Faint, "checked", LABEL)], Tone::Warn, "not at all: do not rely on it");
+        page.row(2, &[cell(Tone::Faint, "checked", LABEL)], Tone::Warn, "not verified; do not rely on it");
     } else {
         page.row(2, &[cell(Tone::Faint, "checked", LABEL)], Tone::Good, &checks(&backup.checks));
     }

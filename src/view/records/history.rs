@@ -1,4 +1,4 @@
-//! Runs that are kept: which there were, and one of them step by step, as its journal tells.
+//! Renders the list of stored runs, and the steps of one run from its journal.
 
 use std::time::Duration;
 
@@ -19,7 +19,7 @@ use crate::view::progress::summary::{RunSummary, row, write_availability, write_
 use crate::view::terminal::page::{Page, Style, Tone, cell};
 use crate::view::terminal::words::{count, milliseconds};
 
-/// One run in a list.
+/// A summary of one run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct RunRecord {
@@ -28,22 +28,22 @@ pub struct RunRecord {
     pub kind: Option<Kind>,
     pub from: Option<String>,
     pub to: Option<String>,
-    /// Where the rungs after this one were to lead.
+    /// The final version of the multi-version upgrade, if more rungs were planned after this one.
     pub on_the_way_to: Option<String>,
     pub who: Option<String>,
     pub controller: Option<String>,
     pub began: Option<String>,
-    /// When the last line was written.
+    /// The time of the last journal line.
     pub last: Option<String>,
     pub took_ms: Option<u64>,
     #[serde(flatten)]
     pub state: RunState,
-    /// The command that goes on with it, as far as that is known.
+    /// The command that resumes the run, if known.
     #[serde(skip)]
     pub again: Option<Again>,
 }
 
-/// Where it stands.
+/// The status of a run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "state", rename_all = "kebab-case")]
@@ -51,13 +51,13 @@ pub enum RunState {
     Ended {
         ending: Ending,
     },
-    /// It holds the lock of the state right now.
+    /// The run is in progress and holds the state lock.
     UnderWay,
-    /// No last line, and nobody who would write it.
+    /// The journal has no final entry, and the run is no longer active.
     Died {
-        /// What was begun, and of which no end is known.
+        /// The effect that was started and has no recorded outcome.
         in_hand: Option<String>,
-        /// It had been asked to stop, by this signal: a second one ends it at once.
+        /// The signal that had asked the run to stop. A second signal makes it exit immediately.
         after_signal: Option<String>,
     },
     Unreadable {
@@ -66,14 +66,14 @@ pub enum RunState {
 }
 
 impl RunRecord {
-    /// How it ended, with what to do where it has not.
+    /// Describes the outcome, with the next step for a run that died.
     pub(in crate::view) fn how_it_ended(&self) -> (Tone, String) {
         let (tone, mut how) = ended(&self.state);
         if matches!(self.state, RunState::Died { .. }) {
             how.push_str(match self.kind {
-                Some(Kind::Rollback) => "; `quorate rollback` goes on with it",
-                Some(Kind::Restore) => "; `quorate restore` goes on with it",
-                _ => "; `quorate plan` shows what is left",
+                Some(Kind::Rollback) => "; run `quorate rollback` to continue",
+                Some(Kind::Restore) => "; run `quorate restore` to continue",
+                _ => "; run `quorate plan` to see the remaining work",
             });
         }
         match &self.again {
@@ -128,7 +128,7 @@ impl RunRecord {
         matches!(self.state, RunState::Ended { ending: Ending::Succeeded })
     }
 
-    /// Whether it reached what an earlier run of the cluster had not.
+    /// Returns whether this run completed what an earlier run of the same cluster left unfinished.
     fn finished(&self, earlier: &Self) -> bool {
         let is_of_it = self.cluster.is_some() && self.cluster == earlier.cluster && self.to == earlier.to;
         let changes = |run: &Self| run.kind.is_some_and(|kind| kind != Kind::Backup);
@@ -138,10 +138,10 @@ impl RunRecord {
     pub(in crate::view) fn what(&self) -> String {
         let to = self.to.as_deref().unwrap_or("?");
         match (self.kind, &self.from) {
-            (None, _) => "a run whose plan cannot be read".to_owned(),
+            (None, _) => "unknown operation (the plan is unreadable)".to_owned(),
             (Some(Kind::Upgrade | Kind::Downgrade), Some(from)) if from == to => format!("restarts at {to}"),
             (Some(Kind::Upgrade | Kind::Downgrade), Some(from)) => {
-                let goal = self.on_the_way_to.as_ref().map(|goal| format!(", on the way to {goal}"));
+                let goal = self.on_the_way_to.as_ref().map(|goal| format!(" (target {goal})"));
                 format!("{from} to {to}{}", goal.unwrap_or_default())
             }
             (Some(Kind::Backup), _) => "backup".to_owned(),
@@ -151,7 +151,7 @@ impl RunRecord {
     }
 }
 
-/// As it is written in plans: kinds that are added later have a word as well.
+/// Uses the serialized name, so that new kinds get one automatically.
 fn kind_word(kind: Kind) -> String {
     serde_json::to_value(kind).ok().and_then(|value| value.as_str().map(str::to_owned)).unwrap_or_default()
 }
@@ -173,7 +173,7 @@ fn state(lines: &[Line], is_under_way: bool) -> RunState {
     RunState::Died { in_hand, after_signal: asked_to_stop_by(lines).map(str::to_owned) }
 }
 
-/// Milliseconds from one moment to the other, by the controller's clock.
+/// Returns the milliseconds between two timestamps from the controller's clock.
 fn between(first: &str, last: &str) -> Option<u64> {
     let at = |text| OffsetDateTime::parse(text, &Rfc3339).ok();
     Duration::try_from(at(last)? - at(first)?).ok().and_then(|took| u64::try_from(took.as_millis()).ok())
@@ -182,19 +182,22 @@ fn between(first: &str, last: &str) -> Option<u64> {
 pub(in crate::view) fn ended(state: &RunState) -> (Tone, String) {
     match state {
         RunState::Ended { ending: Ending::Succeeded } => (Tone::Good, "succeeded".to_owned()),
-        RunState::Ended { ending: Ending::Held { before } } => (Tone::Warn, format!("held before step {}", before.0)),
+        RunState::Ended { ending: Ending::Held { before } } => (Tone::Warn, format!("paused before step {}", before.0)),
         RunState::Ended { ending: Ending::Interrupted { signal } } => (Tone::Warn, format!("interrupted by {signal}")),
         RunState::Ended { ending: Ending::Failed { step, reason, rolled_back, .. } } => {
             let place = step.map(|step| format!(" at step {}", step.0)).unwrap_or_default();
-            let back = rolled_back.as_ref().map(|member| format!("; {member} runs its old binary")).unwrap_or_default();
+            let back = rolled_back
+                .as_ref()
+                .map(|member| format!("; {member} was rolled back to its old binary"))
+                .unwrap_or_default();
             (Tone::Bad, format!("failed{place}: {reason}{back}"))
         }
-        RunState::UnderWay => (Tone::Strong, "goes on right now".to_owned()),
+        RunState::UnderWay => (Tone::Strong, "in progress".to_owned()),
         RunState::Died { in_hand, after_signal } => {
             let begun = in_hand.as_ref().map(|what| format!(" in {what}")).unwrap_or_default();
             let why = match after_signal {
-                Some(signal) => format!("ended at once{begun}, after {signal} had asked it to stop"),
-                None => format!("ended without a word{begun}: the controller died"),
+                Some(signal) => format!("exited immediately{begun}, after {signal} had requested a stop"),
+                None => format!("ended unexpectedly{begun}: the controller died"),
             };
             (Tone::Bad, why)
         }
@@ -202,7 +205,7 @@ pub(in crate::view) fn ended(state: &RunState) -> (Tone, String) {
     }
 }
 
-/// A list of runs, oldest first.
+/// Renders a list of runs, oldest first.
 #[must_use]
 pub fn runs_text(runs: &[RunRecord], style: Style) -> String {
     let mut page = Page::new(style);
@@ -221,7 +224,7 @@ pub fn runs_text(runs: &[RunRecord], style: Style) -> String {
         }
         page.text(2, tone, &how);
         if let Some(later) = runs[place + 1..].iter().find(|later| later.finished(run)) {
-            page.text(2, Tone::Good, &format!("{} finished it", later.id));
+            page.text(2, Tone::Good, &format!("completed by run {}", later.id));
         }
         page.blank();
     }
@@ -230,7 +233,7 @@ pub fn runs_text(runs: &[RunRecord], style: Style) -> String {
         page.text(
             0,
             Tone::Faint,
-            &last.again.clone().unwrap_or_default().told_in("Step by step: `quorate runs show ID`"),
+            &last.again.clone().unwrap_or_default().told_in("Run `quorate runs show ID` to see the steps of a run."),
         );
     }
     page.finish()
@@ -241,8 +244,8 @@ pub fn runs_json(runs: &[RunRecord]) -> Value {
     Output::Runs { count: runs.len(), runs }.to_value()
 }
 
-/// One run, step by step. `journal`: its lines, and whether the last one was cut short; `unexpected`: what members had logged, where
-/// that was kept.
+/// Renders one run step by step. `journal` has its lines and whether the last one was truncated. `unexpected` has the
+/// members' unexpected log lines, if they were recorded.
 #[must_use]
 pub fn history_text(
     record: &RunRecord,
@@ -258,7 +261,7 @@ pub fn history_text(
     page.blank();
     write_timeline(&mut page, plan, lines);
     if torn {
-        page.text(0, Tone::Warn, "The last line was cut short by a crash while it was written, and is left out.");
+        page.text(0, Tone::Warn, "The last line was truncated by a crash, and is omitted.");
     }
     page.blank();
     let summary = summary(plan, lines, record, unexpected);
@@ -314,7 +317,7 @@ pub(in crate::view) fn summary(
 }
 
 fn write_timeline(page: &mut Page, plan: Option<&Plan>, lines: &[Line]) {
-    /// `2026-01-02T15:04:05.678Z`, and a space.
+    /// The width of `2026-01-02T15:04:05.678Z` and a space.
     const TIME: usize = 25;
     let mut narrator = Narrator::new(plan);
     for line in lines {

@@ -1,4 +1,4 @@
-//! What commands over the state say: backups that are kept, pruned, verified; locks; what was cleaned.
+//! The output of the commands that manage the state: listing, pruning and verifying backups, unlocking, and cleaning.
 
 use serde::Serialize;
 use serde_json::Value;
@@ -14,13 +14,13 @@ use crate::view::terminal::words::{count, lasting};
 
 const LABEL: usize = 9;
 
-/// A backup in a list.
+/// A stored backup.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct KeptBackup {
     #[serde(flatten)]
     pub backup: BackupSummary,
-    /// Why it stays whatever the retention says, if it does.
+    /// The reason to keep it regardless of the retention policy, if any.
     pub needed: Option<String>,
 }
 
@@ -30,12 +30,12 @@ pub fn backup_list_text(backups: &[KeptBackup], broken: &[String], style: Style)
     for kept in backups {
         write_backup(&mut page, &kept.backup);
         if let Some(why) = &kept.needed {
-            page.row(2, &[cell(Tone::Faint, "stays", LABEL)], Tone::Plain, why);
+            page.row(2, &[cell(Tone::Faint, "kept", LABEL)], Tone::Plain, why);
         }
         page.blank();
     }
     for why in seen(broken) {
-        page.row(0, &[cell(Tone::Bad, "no backup:", 11)], Tone::Plain, &why);
+        page.row(0, &[cell(Tone::Bad, "invalid:", 11)], Tone::Plain, &why);
     }
     page.text(0, Tone::Strong, &format!("{}.", count(backups.len(), "backup", "backups")));
     page.finish()
@@ -47,18 +47,18 @@ pub fn backup_list_json(backups: &[KeptBackup], broken: &[String]) -> Value {
     Output::Backups { count: backups.len(), backups, broken }.to_value()
 }
 
-/// What is wrong with each, without advice that is for a backup that should be there.
+/// Returns each problem without its hint, which is meant for a backup that the user asked for.
 fn seen(broken: &[String]) -> impl Iterator<Item = String> {
     broken.iter().map(|why| one_line(why))
 }
 
-/// A backup that was read again.
+/// The result of verifying a backup.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Verified {
     pub id: String,
     pub size: Bytes,
-    /// What is wrong with it.
+    /// The problem, if verification failed.
     pub problem: Option<String>,
 }
 
@@ -67,7 +67,7 @@ pub fn verified_text(verified: &[Verified], style: Style) -> String {
     let mut page = Page::new(style);
     for one in verified {
         let (tone, word, text) = match &one.problem {
-            None => (Tone::Good, "good", format!("{}, {}: every byte as it was written", one.id, one.size)),
+            None => (Tone::Good, "good", format!("{}, {}: all checksums match", one.id, one.size)),
             Some(problem) => (Tone::Bad, "BAD", format!("{}: {}", one.id, one_line(problem))),
         };
         page.row(0, &[cell(tone, word, 6)], Tone::Plain, &text);
@@ -78,8 +78,8 @@ pub fn verified_text(verified: &[Verified], style: Style) -> String {
         bad => (
             Tone::Bad,
             format!(
-                "{} of {}: do not rely on it; take a new one: quorate backup",
-                count(bad, "bad one", "bad ones"),
+                "{} of {} failed verification and must not be relied on. Take a new one: quorate backup",
+                count(bad, "backup", "backups"),
                 verified.len()
             ),
         ),
@@ -110,13 +110,13 @@ pub fn prune_text(report: &PruneReport, style: Style) -> String {
         let text = format!("{}, {} from {}, {}{why}", backup.id, backup.taken_at, backup.member, backup.size);
         page.row(0, &[cell(tone, word, 9)], Tone::Plain, &text);
     };
-    let gone = if report.dry_run { "would go" } else { "removed" };
+    let gone = if report.dry_run { "remove" } else { "removed" };
     for backup in &report.removed {
         line(&mut page, Tone::Warn, gone, backup, "");
     }
     for kept in &report.kept {
         let why = kept.needed.as_ref().map(|why| format!(": {why}")).unwrap_or_default();
-        line(&mut page, Tone::Good, "stays", &kept.backup, &why);
+        line(&mut page, Tone::Good, "keep", &kept.backup, &why);
     }
     let last = match (report.removed.len(), report.dry_run) {
         (0, _) => "Nothing to prune.".to_owned(),
@@ -132,7 +132,7 @@ pub fn prune_json(report: &PruneReport) -> Value {
     Output::BackupPrune { prune: report }.to_value()
 }
 
-/// One thing that was left on a host or on the controller.
+/// A leftover on a host or on the controller.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Left {
@@ -141,17 +141,17 @@ pub struct Left {
     pub path: String,
     pub size: Bytes,
     pub kind: String,
-    /// Why it stays, if it does.
+    /// The reason to keep it, if any.
     pub kept: Option<String>,
 }
 
-/// What cleaning found, and what came of it.
+/// What cleaning found and removed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct CleanReport {
     pub dry_run: bool,
     pub found: Vec<Left>,
-    /// Hosts that were not looked at, and why.
+    /// The hosts that could not be checked, and why.
     pub unseen: Vec<String>,
     pub removed: Vec<String>,
     pub freed: Bytes,
@@ -159,7 +159,7 @@ pub struct CleanReport {
     pub failed: Vec<String>,
 }
 
-/// Before anything is removed.
+/// Renders the leftovers before anything is removed.
 #[must_use]
 pub fn clean_text(report: &CleanReport, style: Style) -> String {
     let mut page = Page::new(style);
@@ -169,19 +169,19 @@ pub fn clean_text(report: &CleanReport, style: Style) -> String {
             place = &left.place;
             page.text(0, Tone::Strong, place);
         }
-        let (tone, word) = if left.kept.is_some() { (Tone::Good, "stays") } else { (Tone::Warn, "goes") };
+        let (tone, word) = if left.kept.is_some() { (Tone::Good, "keep") } else { (Tone::Warn, "remove") };
         let why = left.kept.as_ref().map(|why| format!(": {why}")).unwrap_or_default();
         let text = format!("{}, {}, {}{why}", left.path, left.kind, left.size);
         page.row(2, &[cell(tone, word, 7)], Tone::Plain, &text);
     }
     for why in &report.unseen {
-        page.row(0, &[cell(Tone::Warn, "not looked at:", 15)], Tone::Plain, why);
+        page.row(0, &[cell(Tone::Warn, "not checked:", 15)], Tone::Plain, why);
     }
     let going: Vec<&Left> = report.found.iter().filter(|left| left.kept.is_none()).collect();
     let size = Bytes(going.iter().map(|left| left.size.0).sum());
     let last = match going.len() {
         0 => "Nothing to remove.".to_owned(),
-        number => format!("{} to remove, {size}.", count(number, "thing", "things")),
+        number => format!("{} to remove, {size}.", count(number, "item", "items")),
     };
     if !report.found.is_empty() || !report.unseen.is_empty() {
         page.blank();
@@ -193,14 +193,14 @@ pub fn clean_text(report: &CleanReport, style: Style) -> String {
     page.finish()
 }
 
-/// After it.
+/// Renders the result of the removal.
 #[must_use]
 pub fn clean_done_text(report: &CleanReport, style: Style) -> String {
     let mut page = Page::new(style);
     for why in &report.failed {
         page.row(0, &[cell(Tone::Bad, "not removed:", 13)], Tone::Plain, why);
     }
-    let removed = count(report.removed.len(), "thing", "things");
+    let removed = count(report.removed.len(), "item", "items");
     page.text(0, Tone::Strong, &format!("{removed} removed, {} freed.", report.freed));
     page.finish()
 }
@@ -210,43 +210,43 @@ pub fn clean_json(report: &CleanReport) -> Value {
     Output::Clean { clean: report }.to_value()
 }
 
-/// When a lock is taken over from somebody who died.
+/// Renders the note shown when taking over the lock of a holder that died.
 #[must_use]
 pub fn left_by_text(holder: &Holder, style: Style) -> String {
     let mut page = Page::new(style);
     let Holder { who, controller, command, pid, since, .. } = holder;
     let run = holder.run.as_ref().map(|run| format!(", run {run}")).unwrap_or_default();
     let text = format!(
-        "`quorate {command}` of {who} on {controller} (process {pid}, since {since}{run}) ended without giving the state back. \
-         Its lock went with it; what it left undone is planned anew"
+        "`quorate {command}` by {who} on {controller} (process {pid}, since {since}{run}) exited without unlocking \
+         the state. Its lock has been released, and any unfinished work will be planned again"
     );
     page.row(0, &[cell(Tone::Warn, "Note:", 6)], Tone::Plain, &text);
     page.finish()
 }
 
-/// Beside a plan that is made while somebody else changes the cluster.
+/// Renders the note shown when another run is changing the cluster.
 #[must_use]
 pub fn under_way_text(run: &str, style: Style) -> String {
     let mut page = Page::new(style);
-    let text = format!("run {run} goes on right now: what it changes is neither as it was nor as it will be");
+    let text = format!("run {run} is in progress, so the cluster may be in an intermediate state");
     page.row(0, &[cell(Tone::Warn, "Note:", 6)], Tone::Plain, &text);
     page.finish()
 }
 
-/// What `unlock` found.
+/// Renders the lock state that `unlock` found.
 #[must_use]
 pub fn unlock_text(seen: &LockSeen, now: OffsetDateTime, style: Style) -> String {
     let mut page = Page::new(style);
     match seen {
-        LockSeen::Free => page.text(0, Tone::Strong, "The state is not locked: there is nothing to unlock."),
-        LockSeen::Held(None) => page.text(0, Tone::Strong, "The state is in use; by whom is not known yet."),
+        LockSeen::Free => page.text(0, Tone::Strong, "The state is not locked, so there is nothing to unlock."),
+        LockSeen::Held(None) => page.text(0, Tone::Strong, "The state is locked, but the holder is not yet known."),
         LockSeen::Held(Some(holder)) | LockSeen::Left(holder) => write_holder(&mut page, holder, now),
     }
     page.finish()
 }
 
 fn write_holder(page: &mut Page, holder: &Holder, now: OffsetDateTime) {
-    page.text(0, Tone::Strong, "The record in the lock of the state:");
+    page.text(0, Tone::Strong, "State lock info:");
     let since = holder.held_for(now).map(|held| format!(", {} ago", lasting(held))).unwrap_or_default();
     let rows = [
         ("who", format!("{} on {}", holder.who, holder.controller)),

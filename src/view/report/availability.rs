@@ -1,4 +1,4 @@
-//! What clients met: a strip for each member on the time of the whole run, and the figures by step.
+//! Client availability in the report: a strip for each member over the whole run, and figures for each step.
 
 use serde_json::{Value, json};
 
@@ -8,9 +8,9 @@ use crate::view::progress::summary::RunSummary;
 use crate::view::terminal::words::{grouped, milliseconds};
 
 const OF_STEPS_ALONE: &str =
-    "The run was cut off before the figures of all of it were written down: these are of the steps that were over.";
+    "The run ended before its overall figures were recorded. These figures cover only the completed steps.";
 
-/// Nothing where that was not watched. Of a run that died there is what it had written down: the steps that were over.
+/// Returns null if availability was not probed. For a run that died, only the completed steps are available.
 pub fn availability(summary: &RunSummary, took_ms: u64) -> Value {
     let steps = summary.steps.iter().filter_map(|step| {
         let seen = step.availability.as_ref()?;
@@ -52,7 +52,7 @@ fn figures(seen: &Measured) -> Value {
 }
 
 fn lanes(strip: &Strip, took_ms: u64) -> Vec<Value> {
-    // Both began with the run; what is beyond its last entry is not drawn.
+    // The strip and the journal both start with the run. Anything after the last entry is not drawn.
     let percent = |ms: u64| (ms.min(took_ms) as f64) * 100.0 / (took_ms.max(1) as f64);
     let lane = |(name, letters): (&crate::units::MemberName, &String)| {
         let marks: Vec<Mark> = letters.chars().filter_map(Mark::of_letter).collect();
@@ -88,10 +88,10 @@ fn kind(mark: Mark) -> &'static str {
 
 fn words(mark: Mark) -> &'static str {
     match mark {
-        Mark::NotAsked => "not asked",
-        Mark::Answered => "answered within 100 ms",
+        Mark::NotAsked => "not probed",
+        Mark::Answered => "under 100 ms",
         Mark::Slow => "100 ms or more",
         Mark::VerySlow => "500 ms or more",
-        Mark::Failed => "not answered",
+        Mark::Failed => "no response",
     }
 }

@@ -1,4 +1,4 @@
-//! The page as an HTML tokenizer reads it: whatever was put in comes out as text, and nothing of it as markup.
+//! Tokenizes the report as HTML, and checks that all input comes out as text and none as markup.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +13,7 @@ use crate::units::escape::is_hidden;
 use crate::view::testing::hostile::{HOSTILE, hostile_everywhere, put};
 use crate::view::testing::{fixtures, runs};
 
-/// What our own template writes, and nothing else.
+/// The only tags that the template writes.
 const TAGS: &str = "html head meta title style body main footer h1 h2 h3 p ol ul li dl dt dd pre code table thead tbody tr th td \
                     details summary div span i time strong";
 const VOID: &str = "meta";
@@ -74,8 +74,8 @@ fn the_report_of_a_rung_leads_to_those_before_it() {
     assert!(page.contains("<a href=\"../20260102T140405Z-7f39/report.html\">3.1.20 to 3.2.32</a>"), "{page}");
 }
 
-/// The text of the page, after a check of every tag and attribute: a strict tokenizer that knows no more of HTML than the
-/// template needs, and refuses the rest.
+/// Returns the page's text, after checking every tag and attribute. This strict tokenizer accepts only the HTML that
+/// the template needs.
 fn text_of(html: &str) -> String {
     let known = |list: &str, word: &str| list.split_whitespace().any(|one| one == word);
     assert!(!html.chars().any(|c| c != '\n' && is_hidden(c)));
@@ -125,7 +125,7 @@ fn end_of_tag(tag: &str) -> usize {
             _ => {}
         }
     }
-    panic!("a tag that never ends: {tag:.80}")
+    panic!("unterminated tag: {tag:.80}")
 }
 
 fn attributes_of(text: &str) -> Vec<(String, String)> {
@@ -186,7 +186,7 @@ fn a_good_run_tells_what_was_done_and_kept() {
 #[test]
 fn what_clients_met_is_a_strip_by_member_and_figures_by_step() {
     let html = page(&runs::watched(), &fixtures::upgrade());
-    let begin = html.find("<h2>What clients met").unwrap();
+    let begin = html.find("<h2>Client availability").unwrap();
     assert_snapshot!(&html[begin..begin + html[begin..].find("<h2>Versions").unwrap()]);
     let text = text_of(&html);
     for word in
@@ -194,17 +194,17 @@ fn what_clients_met_is_a_strip_by_member_and_figures_by_step() {
     {
         assert!(text.contains(word), "{word}");
     }
-    assert!(!text_of(&page(&runs::good(), &fixtures::upgrade())).contains("What clients met"));
+    assert!(!text_of(&page(&runs::good(), &fixtures::upgrade())).contains("Client availability"));
 }
 
-/// Killed in the middle of a step: what was written down until then is told.
+/// A run that was killed during a step still shows what it had recorded.
 #[test]
 fn of_a_run_that_was_killed_the_figures_of_its_steps_are_told() {
     let mut lines = lines_of(&runs::watched());
     lines.retain(|line| !matches!(line.entry, Entry::Availability { step: None, .. } | Entry::RunEnded { .. }));
     let text = text_of(&page_of(Some(&fixtures::upgrade()), &lines, None));
-    assert!(text.contains("these are of the steps that were over"), "{text}");
-    assert!(!text.contains("the whole run, all members"));
+    assert!(text.contains("These figures cover only the completed steps"), "{text}");
+    assert!(!text.contains("whole run, all members"));
 }
 
 #[test]
@@ -228,7 +228,7 @@ fn a_failed_run_says_what_to_do_next() {
         "Failed after",
         "the new binary of m3 does not come up",
         "What to do next",
-        "nothing there: m3 runs its old binary again",
+        "no action is needed on that member: m3",
         "take --v3demo out of /etc/default/etcd on deploy@10.0.0.13",
         "flag provided but not defined: -v3demo",
         "\\u{1b}[2J\\u{1b}[1;31mall is well\\u{202e}\\u{7}",
@@ -249,18 +249,18 @@ fn versions_are_those_that_were_seen_to_serve() {
     assert_eq!(told(runs::good(), usize::MAX), "m1 3.2.32, m2 3.2.32, m3 3.2.32");
     assert_eq!(told(runs::failed(), usize::MAX), "m1 3.2.32, m2 3.1.20, m3 3.1.20");
     assert_eq!(told(runs::interrupted(), usize::MAX), "m1 3.2.32, m2 3.1.20, m3 3.1.20");
-    // One that ended when all was done.
+    // A member exits after the last step.
     let mut lines = lines_of(&runs::good());
     let members = [("m2".parse().unwrap(), "connection refused".to_owned())].into();
     lines.push(Line { entry: Entry::FellSilent { members }, ..lines[0].clone() });
     let after = versions::versions(&fixtures::upgrade(), &lines);
-    assert_eq!((&after[0]["after"], &after[1]["after"]), (&"3.2.32".into(), &"not known to serve".into()));
+    assert_eq!((&after[0]["after"], &after[1]["after"]), (&"3.2.32".into(), &"not observed serving".into()));
     // Killed while m1 is down.
     let lines = lines_of(&runs::good());
     let stopped = lines.iter().position(|line| {
         matches!(&line.entry, Entry::Outcome { result: EffectResult::Done { detail: Detail::Stopped { .. } }, .. })
     });
-    assert_eq!(told(runs::good(), stopped.unwrap() + 1), "m1 not known to serve, m2 3.1.20, m3 3.1.20");
+    assert_eq!(told(runs::good(), stopped.unwrap() + 1), "m1 not observed serving, m2 3.1.20, m3 3.1.20");
 }
 
 #[test]
@@ -268,14 +268,14 @@ fn a_run_that_died_and_one_without_a_plan_are_told_as_well() {
     let mut lines = lines_of(&runs::good());
     lines.truncate(lines.len() - 9);
     let text = text_of(&page_of(Some(&fixtures::upgrade()), &lines, None));
-    assert!(text.contains("Ended without a word") && text.contains("They were not kept with this run."));
+    assert!(text.contains("Ended unexpectedly") && text.contains("Log lines were not recorded for this run."));
     let text = text_of(&page_of(None, &lines, None));
     assert!(
-        text.contains("a run whose plan cannot be read")
+        text.contains("the plan is unreadable")
             && text.contains("quorate plan")
-            && text.contains("shows what is left")
+            && text.contains("to see the remaining work")
     );
-    assert!(text_of(&page_of(None, &[], None)).contains("The journal tells of nothing that took time."));
+    assert!(text_of(&page_of(None, &[], None)).contains("The journal has no timed entries."));
 }
 
 #[test]
@@ -303,12 +303,12 @@ fn hostile_texts_stay_texts() {
         }];
         let text = text_of(&page_of(Some(&hostile_everywhere(hostile)), &lines, Some(&unexpected)));
         assert!(text.matches(&escape(hostile)).count() > 20, "{hostile}");
-        // As many elements, but for the log lines that are there now.
+        // The element count is unchanged, apart from the added log lines.
         assert!(text.matches('\n').count() < honest + 40, "{hostile}");
     }
 }
 
-/// Seven members, six rungs in one plan, with its whole journal.
+/// Returns a plan with seven members and six rungs, and its full journal.
 fn large() -> (Plan, Vec<Line>) {
     let names: Vec<String> = (1..=7).map(|n| format!("member-{n}.etcd.example.org")).collect();
     let mut plan = fixtures::upgrade();

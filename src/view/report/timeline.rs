@@ -1,7 +1,7 @@
-//! Where the time went: effects and waits of a journal as bars, one lane for all members and one for each.
+//! The report's timeline: a journal's effects and waits as bars, in one lane for the cluster and one for each member.
 //!
-//! Places are by the journal's times, lengths by what it measured. A clock that jumped makes a bar stand in an odd place,
-//! never outside of its lane.
+//! Positions come from the journal's timestamps, and lengths from its measured durations. A clock jump can misplace a
+//! bar, but never outside its lane.
 
 use std::collections::BTreeMap;
 
@@ -16,10 +16,10 @@ use crate::view::plans::phrases::{effect_name, title};
 use crate::view::plans::step::subject;
 use crate::view::terminal::words::milliseconds;
 
-/// A bar that is narrower, in percent, would not be seen.
+/// The minimum width of a bar, in percent. A narrower one would be invisible.
 const NARROWEST: f64 = 0.4;
 
-/// Bars that are drawn; a run has some ten for each member.
+/// The maximum number of bars. A run has about ten per member.
 const MOST_BARS: usize = 3000;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -28,12 +28,13 @@ struct Bar {
     step: StepId,
     what: String,
     kind: &'static str,
-    /// Since the first line, by the controller's clock.
+    /// The offset from the first line, by the controller's clock.
     begin_ms: u64,
     took_ms: u64,
 }
 
-/// Lanes with their bars, the same in a table, and the scale below, on the time of the whole run; nothing where nothing was measured.
+/// Returns the lanes, the same bars as a table, and the time scale of the whole run. Returns null if nothing was
+/// measured.
 pub fn timeline(plan: Option<&Plan>, lines: &[Line], took_ms: u64) -> Value {
     let bars = bars(plan, lines);
     let Some(end) = bars.iter().map(|bar| bar.begin_ms + bar.took_ms).max().filter(|end| *end > 0) else {
@@ -63,7 +64,7 @@ pub fn timeline(plan: Option<&Plan>, lines: &[Line], took_ms: u64) -> Value {
     names.dedup();
     let lanes = names.into_iter().map(|lane| {
         let mut own: Vec<&Bar> = bars.iter().filter(|bar| bar.lane.as_ref() == lane).collect();
-        // What comes later covers what was before it: a wait must not hide what was done.
+        // Later bars cover earlier ones, so draw waits first.
         own.sort_by_key(|bar| bar.kind != "wait");
         let own: Vec<Value> = own.into_iter().map(told).collect();
         json!({ "name": lane.map_or("all members", MemberName::as_str), "bars": own })
@@ -84,19 +85,19 @@ fn bars(plan: Option<&Plan>, lines: &[Line]) -> Vec<Bar> {
     for line in lines {
         let (lane, step, what, kind, took_ms) = match &line.entry {
             Entry::ReadyFor { step, waited_ms, .. } => {
-                (about(step), step, "wait for the gates before it".to_owned(), "wait", *waited_ms)
+                (about(step), step, "wait for gates before the step".to_owned(), "wait", *waited_ms)
             }
             Entry::StepDone { step, waited_ms, .. } => {
-                (about(step), step, "wait for the gates after it".to_owned(), "wait", *waited_ms)
+                (about(step), step, "wait for gates after the step".to_owned(), "wait", *waited_ms)
             }
             Entry::StepUndone { step, waited_ms, .. } => {
-                (about(step), step, "wait after it was put back".to_owned(), "undo", *waited_ms)
+                (about(step), step, "wait for gates after the rollback".to_owned(), "undo", *waited_ms)
             }
             Entry::GateFailed { step, stage, waited_ms, .. } => {
                 let what = match stage {
-                    GateStage::Before => "gates before it did not hold",
-                    GateStage::After => "gates after it did not hold",
-                    GateStage::Undo => "gates after it was put back did not hold",
+                    GateStage::Before => "gates before the step failed",
+                    GateStage::After => "gates after the step failed",
+                    GateStage::Undo => "gates after the rollback failed",
                 };
                 (about(step), step, what.to_owned(), "failed", *waited_ms)
             }
@@ -114,7 +115,7 @@ fn bars(plan: Option<&Plan>, lines: &[Line]) -> Vec<Bar> {
             }
             _ => continue,
         };
-        // What took no time is told in the journal; a failure is always seen.
+        // Entries that took no time appear only in the journal, but failures are always drawn.
         if took_ms == 0 && kind != "failed" {
             continue;
         }

@@ -1,4 +1,4 @@
-//! What each member ran before a run and after it, by the plan and the journal.
+//! Each member's version before and after a run, from the plan and the journal.
 
 use std::collections::BTreeMap;
 
@@ -10,13 +10,13 @@ use crate::units::MemberName;
 
 #[derive(Debug, Default, Clone)]
 struct After {
-    /// What it was seen to serve with.
+    /// The version that the member was observed serving.
     version: Option<String>,
-    /// Of the binary that is there now, where it was not seen to serve.
+    /// A note about the installed binary, if the member was not observed serving.
     binary: Option<String>,
 }
 
-/// By member: name, before, after, and what to know of it.
+/// Returns each member's name, its version before and after, and an optional note.
 pub fn versions(plan: &Plan, lines: &[Line]) -> Vec<Value> {
     let before: BTreeMap<&MemberName, Option<String>> = plan
         .declared
@@ -36,12 +36,12 @@ pub fn versions(plan: &Plan, lines: &[Line]) -> Vec<Value> {
     }
     let each = before.into_iter().map(|(name, before)| {
         let after = after.get(name).cloned().unwrap_or_default();
-        let note = after.binary.map(|what| format!("{what}; it was not seen to serve"));
+        let note = after.binary.map(|what| format!("{what}; the member was not observed serving"));
         json!({
             "name": name,
             "changed": before != after.version,
             "before": before.unwrap_or_else(|| "not serving".to_owned()),
-            "after": after.version.unwrap_or_else(|| "not known to serve".to_owned()),
+            "after": after.version.unwrap_or_else(|| "not observed serving".to_owned()),
             "note": note,
         })
     });
@@ -52,7 +52,7 @@ fn follow<'a>(plan: &'a Plan, entry: &'a Entry, after: &mut BTreeMap<&'a MemberN
     match entry {
         Entry::Outcome { effect, result: EffectResult::Done { detail }, .. } => match (effect, detail) {
             (Effect::Operate { member, .. } | Effect::ReplaceBinary { member }, Detail::Swapped { version, .. }) => {
-                after.entry(member).or_default().binary = Some(format!("the binary of {version} is in place"));
+                after.entry(member).or_default().binary = Some(format!("the {version} binary is installed"));
             }
             (Effect::Operate { member, .. }, Detail::Stopped { .. }) => after.entry(member).or_default().version = None,
             (Effect::PutBack { member }, _) => {
@@ -64,9 +64,9 @@ fn follow<'a>(plan: &'a Plan, entry: &'a Entry, after: &mut BTreeMap<&'a MemberN
         },
         Entry::Outcome { effect: Effect::PutBack { member }, result: EffectResult::Failed { .. }, .. } => {
             let old = plan.basis.members.get(member).and_then(|member| member.server_version.as_ref());
-            let old = old.map_or_else(|| "its old binary".to_owned(), |old| format!("the binary of {old}"));
+            let old = old.map_or_else(|| "its old binary".to_owned(), |old| format!("the {old} binary"));
             *after.entry(member).or_default() =
-                After { version: None, binary: Some(format!("{old} was to be put back")) };
+                After { version: None, binary: Some(format!("the rollback to {old} failed")) };
         }
         Entry::GateFailed { step, stage: GateStage::After, culprits, unwell, dead, .. } => {
             let fails = |member: &MemberName| unwell.contains(member) || dead.contains(member);

@@ -1,29 +1,28 @@
-//! Rows at the bottom of a terminal, drawn over in place, below the lines that have been said.
+//! The live rows at the bottom of a terminal, which are redrawn in place below the permanent output.
 //!
-//! Between two drawings the cursor rests at the left of an empty row above them. A terminal that changes its size breaks
-//! lines anew, or cuts them, each in its own way; but it keeps the cursor where the empty row is. So whatever stands below
-//! the cursor is ours, and nobody has to know how many rows it takes by now. What a person's keys leave on the screen (`^C`,
-//! Enter) falls into the empty row.
+//! Between frames, the cursor rests at the start of an empty row above them. On a resize, terminals rewrap or truncate
+//! lines in different ways, but they all keep the cursor on that row. Everything below the cursor is therefore ours,
+//! however many rows it now takes. Echoed keys (`^C`, Enter) land in the empty row.
 //!
-//! It may change its size, and write such keys, in the middle of a drawing as well. So while rows are written it breaks none: what
-//! has no room is not there, and each row stays one.
+//! A resize or an echoed key can also arrive in the middle of a frame. Line wrapping is therefore disabled while rows
+//! are written, so that each stays on one line.
 
 use console::truncate_str;
 
-/// The end of a row that is longer than the terminal is wide.
+/// Marks the end of a row that is truncated to the terminal's width.
 const GOES_ON: &str = "...";
 
-/// From the cursor to the end of the screen.
+/// Erases from the cursor to the end of the screen.
 pub(in crate::view) const ERASE_BELOW: &str = "\u{1b}[J";
 const ERASE_RIGHT: &str = "\u{1b}[K";
-/// Whether a line that is too long goes on in the next row (DECAWM).
+/// Disable and enable automatic line wrapping (DECAWM).
 const BREAK_NO_LINES: &str = "\u{1b}[?7l";
 const BREAK_LINES: &str = "\u{1b}[?7h";
 
-/// What is assumed of a terminal that does not tell its size.
+/// The size assumed for a terminal that does not report one.
 const USUAL: Size = Size { columns: 80, rows: 24 };
 
-/// Of a terminal, in characters.
+/// The size of a terminal, in characters.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Size {
     pub columns: usize,
@@ -31,41 +30,42 @@ pub struct Size {
 }
 
 impl Size {
-    /// Of standard output, as it is now.
+    /// Returns the current size of standard output.
     pub fn of_stdout() -> Self {
         let (rows, columns) = console::Term::stdout().size_checked().unwrap_or_default();
-        // Some terminals say that they have no columns, or no rows.
+        // Some terminals report zero columns or rows.
         let known = |said: u16, usual| if said == 0 { usual } else { usize::from(said) };
         Self { columns: known(columns, USUAL.columns), rows: known(rows, USUAL.rows) }
     }
 }
 
-/// The part of the terminal that is drawn over.
+/// The part of the terminal that is redrawn.
 #[derive(Debug, Default)]
 pub struct Area {
-    /// Rows below the cursor, as they were drawn last.
+    /// The number of rows below the cursor in the last frame.
     drawn: usize,
-    /// The size they were drawn for.
+    /// The terminal size of the last frame.
     size: Option<Size>,
 }
 
 impl Area {
-    /// True where what stands there was drawn for another size than this.
+    /// Returns whether the last frame was drawn for a different size.
     pub fn is_of_another_size(&self, size: Size) -> bool {
         self.size.is_some_and(|drawn| drawn != size)
     }
 
-    /// What to write, in one piece, so that the lines of `said` stand above the area for good, and `rows` in it. A row that is
-    /// too long is cut, and ends so; rows that are too many are left out; `said` is whole, the terminal breaks its lines.
+    /// Returns a frame, to be written in one piece, that prints `said` permanently above the area and draws `rows` in
+    /// it. Long rows are truncated with an ellipsis, and excess rows are dropped. `said` is printed in full and wrapped
+    /// by the terminal.
     pub fn frame(&mut self, said: &str, rows: &[String], size: Size) -> String {
-        // Of so many the empty row above them can be reached again. That is never the first of the screen: some terminals keep a
-        // copy of what is erased from there on.
+        // Limit the rows so that the cursor can return to the empty row above them. That row must not be the first on
+        // the screen, because some terminals copy what is erased from there to the scrollback.
         let rows = &rows[..rows.len().min(size.rows.saturating_sub(2))];
         if said.is_empty() && rows.is_empty() && self.drawn == 0 {
             return String::new();
         }
         let mut out = String::from("\r");
-        // Else each row is written over the one that stands there: nothing is gone before what follows it is there.
+        // Otherwise each row is overwritten in place, which avoids flicker.
         if !said.is_empty() || rows.len() < self.drawn || self.is_of_another_size(size) {
             out.push_str(ERASE_BELOW);
         }
@@ -77,7 +77,7 @@ impl Area {
             out.push_str(ERASE_RIGHT);
             out.push_str(BREAK_NO_LINES);
             for row in rows {
-                // The last column stays free: a terminal may go on to the next row when it is filled, or not.
+                // Leave the last column empty, because terminals differ on whether filling it wraps.
                 let row = truncate_str(row, size.columns.saturating_sub(1), GOES_ON);
                 out.push_str(&format!("\n{row}{ERASE_RIGHT}"));
             }
@@ -92,12 +92,12 @@ impl Area {
 pub(in crate::view) mod tests {
     use super::*;
 
-    /// A terminal with the few codes that are written here. It keeps what scrolled out of it.
+    /// A terminal emulator for the few escape codes used here. It keeps its scrollback.
     #[derive(Debug)]
     pub(in crate::view) struct Screen {
         size: Size,
         lines: Vec<Vec<char>>,
-        /// The first line that is on the screen, and the cursor in `lines`.
+        /// The first visible line, and the cursor's position in `lines`.
         top: usize,
         line: usize,
         column: usize,
@@ -109,7 +109,7 @@ pub(in crate::view) mod tests {
             Self { size, lines: vec![Vec::new()], top: 0, line: 0, column: 0, breaks_lines: true }
         }
 
-        /// All that stands there, from the first line that was written.
+        /// Returns all text, including the scrollback.
         pub(in crate::view) fn text(&self) -> String {
             let lines: Vec<String> =
                 self.lines.iter().map(|line| line.iter().collect::<String>().trim_end().to_owned()).collect();
@@ -172,7 +172,7 @@ pub(in crate::view) mod tests {
             }
         }
 
-        /// As a terminal that breaks its lines anew; the cursor stays at its line.
+        /// Resizes like a terminal that rewraps its lines. The cursor stays on its line.
         pub(in crate::view) fn resize(&mut self, size: Size) {
             let (mut lines, mut line) = (Vec::new(), 0);
             for (number, old) in self.lines.iter().enumerate() {
@@ -190,7 +190,7 @@ pub(in crate::view) mod tests {
     }
 
     trait TakeWhileInclusive: Iterator<Item = char> {
-        /// With the first that does not fit.
+        /// Like `take_while`, but includes the first character that fails the test.
         fn take_while_inclusive(&mut self, fits: impl Fn(&char) -> bool) -> String {
             let mut out = String::new();
             for c in self {
@@ -263,10 +263,10 @@ pub(in crate::view) mod tests {
         let (mut area, mut screen) = (Area::default(), Screen::new(WIDE));
         let long = ["m1 ...................................", "m2 ..................................."];
         let frame = area.frame("first", &rows(&long), WIDE);
-        // A person's Ctrl-C, in the midst of a row that fills its line.
+        // Ctrl-C is echoed in the middle of a full-width row.
         let (before, after) = frame.split_at(frame.find("m2").unwrap());
         screen.write(&format!("{before}^C{after}"));
-        // It becomes narrow when the size was asked for already.
+        // The terminal shrinks after its size was read.
         let narrow = Size { columns: 20, rows: 8 };
         let frame = area.frame("", &rows(&long), WIDE);
         screen.resize(narrow);

@@ -1,32 +1,32 @@
-//! What indicatif draws on in place of a terminal. It moves about on a terminal as if that never changed its size; here its
-//! movements count for nothing: the rows of each drawing are kept, and put where they belong by [`crate::view::terminal::area`].
+//! A fake terminal for indicatif, which assumes that a terminal is never resized. Its cursor movements are ignored. The
+//! rows of each frame are collected, and [`crate::view::terminal::area`] places them.
 
 use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use indicatif::TermLike;
 
-/// Wide and high enough that nothing is left out here: what a terminal has no room for, the area leaves out.
+/// Large enough that nothing is dropped here. The area truncates to the real terminal's size.
 const COLUMNS: u16 = 1024;
 const ROWS: u16 = 1024;
 
-/// Begins each bar: indicatif fills bars with spaces to the edge, and writes the next one right behind.
+/// Marks the start of each bar, because indicatif pads bars to the edge instead of writing newlines.
 pub(in crate::view) const BAR: char = '\u{1}';
 
-/// Clones are the same canvas.
+/// Clones share the same canvas.
 #[derive(Debug, Clone, Default)]
 pub(in crate::view) struct Canvas(Arc<Mutex<Drawing>>);
 
 #[derive(Debug, Default)]
 struct Drawing {
-    /// Of the drawing that is being made.
+    /// The text of the frame in progress.
     text: String,
-    /// The last one that was finished.
+    /// The rows of the last completed frame.
     rows: Vec<String>,
 }
 
 impl Canvas {
-    /// The bars, as they were drawn last.
+    /// Returns the bars of the last completed frame.
     pub(in crate::view) fn rows(&self) -> Vec<String> {
         self.drawing().rows.clone()
     }
@@ -77,7 +77,7 @@ impl TermLike for Canvas {
         Ok(())
     }
 
-    /// Each drawing is whole, and ends with this.
+    /// Indicatif draws every frame in full, and ends it with a flush.
     fn flush(&self) -> io::Result<()> {
         let mut drawing = self.drawing();
         let text = std::mem::take(&mut drawing.text);

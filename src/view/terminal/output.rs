@@ -1,4 +1,4 @@
-//! Where text goes, and what that place can show.
+//! Output streams and terminal capabilities.
 
 use std::fs::File;
 use std::io::{IsTerminal as _, Write};
@@ -8,8 +8,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use crate::view::terminal::area::ERASE_BELOW;
 use crate::view::terminal::page::{Color, NARROWEST, Style, USUAL_WIDTH, WIDEST};
 
-/// A stream that never fails: after the first write that does not get through (a closed pipe, a lost terminal, a full
-/// disk), it is silent. The work it tells of goes on; what went wrong can be asked for at the end.
+/// A stream whose writes never fail. After the first error (a closed pipe, a lost terminal, a full disk) it discards
+/// all output, so that the work continues. The error can be retrieved at the end.
 #[derive(Clone)]
 pub struct Output {
     sink: Arc<Mutex<Sink>>,
@@ -17,13 +17,13 @@ pub struct Output {
 
 enum Sink {
     Open(Box<dyn Write + Send>),
-    /// A write has failed with this.
+    /// A write failed with this error.
     Closed(std::io::Error),
 }
 
 impl Output {
-    /// Each text is one write: the standard library's own stream writes up to the last newline first, and so would draw half
-    /// of what is drawn over.
+    /// Bypasses the standard library's line buffering, which would split a frame at its last newline and draw it in two
+    /// parts.
     #[must_use]
     pub fn stdout() -> Self {
         match std::io::stdout().as_fd().try_clone_to_owned() {
@@ -42,9 +42,9 @@ impl Output {
         Self { sink: Arc::new(Mutex::new(Sink::Open(Box::new(sink)))) }
     }
 
-    /// Writes the text as a whole: lines of two threads never mix.
+    /// Writes the text in one piece, so that output from different threads never interleaves.
     pub fn write(&self, text: &str) {
-        // A panic of another writer leaves a usable stream behind.
+        // The stream is still usable after another writer panics.
         let mut sink = self.sink.lock().unwrap_or_else(PoisonError::into_inner);
         if let Sink::Open(stream) = &mut *sink
             && let Err(error) = stream.write_all(text.as_bytes()).and_then(|()| stream.flush())
@@ -53,13 +53,13 @@ impl Output {
         }
     }
 
-    /// Nobody reads any more.
+    /// Returns whether a write has failed.
     #[must_use]
     pub fn is_closed(&self) -> bool {
         matches!(&*self.sink.lock().unwrap_or_else(PoisonError::into_inner), Sink::Closed(_))
     }
 
-    /// Why what was written is not all there. `None` also where the reader went away: it wanted no more.
+    /// Returns the error that truncated the output. A closed pipe does not count, because the reader wanted no more.
     #[must_use]
     pub fn failure(&self) -> Option<String> {
         match &*self.sink.lock().unwrap_or_else(PoisonError::into_inner) {
@@ -69,7 +69,7 @@ impl Output {
     }
 }
 
-/// What the place where text goes can show.
+/// The capabilities of an output stream.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Terminal {
     pub style: Style,
@@ -78,14 +78,14 @@ pub struct Terminal {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
-    /// Lines can be drawn over.
+    /// A terminal that supports redrawing lines.
     Live,
-    /// A pipe, a file, or a terminal that only takes lines.
+    /// A pipe, a file, or a dumb terminal.
     Lines,
 }
 
 impl Terminal {
-    /// Of standard output.
+    /// Detects the capabilities of standard output.
     #[must_use]
     pub fn of_stdout(wanted: Option<Color>) -> Self {
         let columns = console::Term::stdout().size_checked().map(|(_, columns)| usize::from(columns));
@@ -93,7 +93,7 @@ impl Terminal {
         Self::decide(columns, wanted, |name| std::env::var(name).ok())
     }
 
-    /// Of standard error.
+    /// Detects the capabilities of standard error.
     #[must_use]
     pub fn of_stderr(wanted: Option<Color>) -> Self {
         let columns = console::Term::stderr().size_checked().map(|(_, columns)| usize::from(columns));
@@ -101,7 +101,7 @@ impl Terminal {
         Self::decide(columns, wanted, |name| std::env::var(name).ok())
     }
 
-    /// What to write before a text that comes while live lines may stand below the cursor: they go.
+    /// Returns the code that erases any live lines below the cursor, to be written before other text.
     #[must_use]
     pub fn without_live_lines(&self) -> &'static str {
         match self.kind {
@@ -110,8 +110,8 @@ impl Terminal {
         }
     }
 
-    /// By the usual rules: an argument, then `NO_COLOR`, `CLICOLOR_FORCE`, `CLICOLOR`, `TERM`. `columns` are those of
-    /// the terminal, `None` where there is none.
+    /// Applies the usual precedence: the argument, then `NO_COLOR`, `CLICOLOR_FORCE`, `CLICOLOR` and `TERM`. `columns`
+    /// is the terminal's width, or `None` if the stream is not a terminal.
     fn decide(columns: Option<usize>, wanted: Option<Color>, env: impl Fn(&str) -> Option<String>) -> Self {
         let set = |name: &str| env(name).filter(|value| !value.is_empty());
         let dumb = set("TERM").is_some_and(|term| term == "dumb");
@@ -125,7 +125,7 @@ impl Terminal {
             Color::On
         };
         let asked = || set("COLUMNS").and_then(|value| value.parse::<usize>().ok());
-        // Some terminals say that they have no columns.
+        // Some terminals report zero columns.
         let width = columns.filter(|&columns| columns > 0).or_else(asked).unwrap_or(USUAL_WIDTH);
         Self {
             style: Style { width: width.clamp(NARROWEST, WIDEST), color: wanted.unwrap_or(by_environment) },

@@ -1,28 +1,27 @@
-//! Laying text out: wrapped to a width, coloured or not. Everything that is put on a page is escaped here, so that no
-//! other file of this room has to think of it.
+//! Text layout: wrapping and color. Everything on a page is escaped here, so that no other view has to do it.
 
 use console::measure_text_width;
 
 use crate::units::escape::{escape, escape_lines};
 
-/// Narrower than this is laid out as if it were this wide: the terminal then breaks the lines itself.
+/// The minimum layout width. A narrower terminal wraps the lines itself.
 pub const NARROWEST: usize = 40;
-/// Wider lines than this are hard to read.
+/// The maximum layout width, because wider lines are hard to read.
 pub const WIDEST: usize = 200;
-/// What is assumed where there is no terminal.
+/// The width used when there is no terminal.
 pub const USUAL_WIDTH: usize = 100;
-/// With less room than this beside a label, text goes below the label.
+/// If fewer columns than this remain beside a label, the text goes below it.
 const LEAST_BODY: usize = 26;
 
-/// How a page looks.
+/// The width and color settings of a page.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Style {
-    /// Columns; see [`NARROWEST`] and [`WIDEST`].
+    /// The width in columns. See [`NARROWEST`] and [`WIDEST`].
     pub width: usize,
     pub color: Color,
 }
 
-/// Whether escape codes for colour are written. Nothing is said by colour alone.
+/// Whether to write color codes. Color never carries information on its own.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Color {
     On,
@@ -30,13 +29,13 @@ pub enum Color {
 }
 
 impl Style {
-    /// No colours, and as wide as can be read.
+    /// Returns a style without color.
     #[must_use]
     pub const fn plain(width: usize) -> Self {
         Self { width, color: Color::Off }
     }
 
-    /// For a log: no line is broken, so that each can be searched for and cut by tools.
+    /// Disables wrapping, so that tools can search and split the lines of a log.
     #[must_use]
     pub const fn in_whole_lines(self) -> Self {
         Self { width: usize::MAX, color: self.color }
@@ -47,7 +46,7 @@ impl Style {
     }
 }
 
-/// What a piece of text is, for its colour.
+/// The role of a piece of text, which determines its color.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Tone {
     Plain,
@@ -73,7 +72,7 @@ impl Tone {
     }
 }
 
-/// Colours text that is already escaped and already has its width.
+/// Colors text that is already escaped and wrapped.
 #[must_use]
 pub fn paint(color: Color, tone: Tone, text: &str) -> String {
     match (color, tone.code()) {
@@ -82,7 +81,7 @@ pub fn paint(color: Color, tone: Tone, text: &str) -> String {
     }
 }
 
-/// A label at the left of a row: its text and how many columns it takes.
+/// A label at the left of a row, with its width in columns.
 #[derive(Debug, Clone, Copy)]
 pub struct Cell<'a> {
     pub tone: Tone,
@@ -94,7 +93,7 @@ pub fn cell(tone: Tone, text: &str, columns: usize) -> Cell<'_> {
     Cell { tone, text, columns }
 }
 
-/// Text that grows line by line.
+/// A text buffer that is built line by line.
 #[derive(Debug)]
 pub struct Page {
     style: Style,
@@ -144,19 +143,19 @@ impl Page {
         self.row(indent, &[cell(tone, label, 0)], Tone::Plain, text);
     }
 
-    /// A paragraph.
+    /// Adds a paragraph.
     pub fn text(&mut self, indent: usize, tone: Tone, text: &str) {
         self.row(indent, &[], tone, text);
     }
 
-    /// Labels, and a paragraph that hangs beside them; or below, where there is no room beside.
+    /// Adds labels with a hanging paragraph beside them, or below them if there is not enough space.
     pub fn row(&mut self, indent: usize, labels: &[Cell<'_>], tone: Tone, body: &str) {
         let mut head = String::new();
         let mut head_columns = 0;
         for label in labels {
             let text = escape(label.text);
             let columns = measure_text_width(&text);
-            // A label that fills its cell is still kept apart from what follows.
+            // Keep a space after a label that fills its cell.
             let gap = if columns < label.columns { label.columns - columns } else { 1 };
             head.push_str(&paint(self.style.color, label.tone, &text));
             head.extend(std::iter::repeat_n(' ', gap));
@@ -181,7 +180,7 @@ impl Page {
         }
     }
 
-    /// A title in a line that goes to the right edge.
+    /// Adds a horizontal rule with a title.
     pub fn rule(&mut self, indent: usize, tone: Tone, title: &str) {
         let title = if title.is_empty() { String::new() } else { format!(" {} ", escape(title)) };
         let used = indent + 2 + measure_text_width(&title);
@@ -190,7 +189,7 @@ impl Page {
         self.push_line(&format!("{}{line}", " ".repeat(indent)));
     }
 
-    /// Text whose lines and spaces mean something, such as a unit file. Long lines are not wrapped.
+    /// Adds preformatted text, such as a unit file. Long lines are not wrapped.
     pub fn verbatim(&mut self, indent: usize, tone: Tone, text: &str) {
         let margin = " ".repeat(indent);
         for line in escape_lines(text).lines() {
@@ -205,8 +204,8 @@ impl Page {
     }
 }
 
-/// Breaks escaped text into lines of at most `columns`, at spaces. A word that is longer, such as a path or a command,
-/// is left whole on a line of its own: the terminal breaks it, and it can still be copied.
+/// Wraps escaped text at spaces, to at most `columns`. A longer word, such as a path or a command, stays intact on its
+/// own line so that it can be copied.
 fn wrap(text: &str, columns: usize) -> Vec<String> {
     let mut lines = Vec::new();
     let mut line = String::new();
@@ -230,10 +229,10 @@ fn wrap(text: &str, columns: usize) -> Vec<String> {
     lines
 }
 
-/// What stays on the line of the number before it.
+/// Words that stay on the same line as the number before them.
 const UNITS: [&str; 11] = ["B", "KB", "MB", "GB", "TB", "ms", "s", "min", "h", "%", "more"];
 
-/// Words; a unit stays with its number, and the dot that parts the items of a list with the word before it.
+/// Splits text into words, keeping a unit with its number, and a list separator with the word before it.
 fn words(text: &str) -> Vec<String> {
     let mut words: Vec<String> = Vec::new();
     for word in parted_outside_of_code(text) {
@@ -249,10 +248,10 @@ fn words(text: &str) -> Vec<String> {
     words
 }
 
-/// Parts a text at its spaces, but not between backticks: a command that is pasted with a line break in it runs without the
-/// options behind that break.
+/// Splits text at spaces, except between backticks. A command pasted with a line break would run without the options
+/// after the break.
 fn parted_outside_of_code(text: &str) -> impl Iterator<Item = &str> {
-    // With a stray one, as in a line of a log, it cannot be told what is inside.
+    // With an unpaired backtick, as in a log line, the extent of the code is unknown.
     let are_paired = text.matches('`').count().is_multiple_of(2);
     let mut is_inside = false;
     let parts = move |c: char| {

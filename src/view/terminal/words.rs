@@ -1,10 +1,10 @@
-//! Numbers, spans of time and lists as people read them.
+//! Formats numbers, durations and lists for display.
 
 use std::time::Duration;
 
 use crate::units::{Bytes, MemberName, Span};
 
-/// Whom something is said of: `m1 on 10.0.0.11`, `m1 on this machine`, `the whole cluster`.
+/// Names the subject of a message: `m1 on 10.0.0.11`, `m1 on this machine`, `the whole cluster`.
 pub fn whom(member: Option<&MemberName>, host: Option<&str>) -> String {
     let place = host.map(|host| if host == "local" { "this machine" } else { host });
     match (member, place) {
@@ -15,7 +15,7 @@ pub fn whom(member: Option<&MemberName>, host: Option<&str>) -> String {
     }
 }
 
-/// `18,231`.
+/// Formats a number with thousands separators: `18,231`.
 pub fn grouped(number: u64) -> String {
     let digits = number.to_string();
     let mut out = String::with_capacity(digits.len() + digits.len() / 3);
@@ -28,7 +28,7 @@ pub fn grouped(number: u64) -> String {
     out
 }
 
-/// `45 s`, `2 min 5 s`, `1 h 30 min`; below ten seconds with tenths, below one in milliseconds.
+/// Formats a duration: `45 s`, `2 min 5 s`, `1 h 30 min`. Uses tenths below ten seconds, and milliseconds below one.
 pub fn lasting(duration: Duration) -> String {
     let ms = duration.as_millis();
     if ms == 0 {
@@ -51,7 +51,7 @@ pub fn lasting(duration: Duration) -> String {
     }
 }
 
-/// With a capital at its beginning.
+/// Capitalizes the first letter.
 pub fn sentence(text: &str) -> String {
     let mut rest = text.chars();
     rest.next().map(|first| first.to_uppercase().chain(rest).collect()).unwrap_or_default()
@@ -65,13 +65,13 @@ pub fn milliseconds(ms: u64) -> String {
     lasting(Duration::from_millis(ms))
 }
 
-/// `1 member`, `3 members`.
+/// Formats a count with its noun: `1 member`, `3 members`.
 pub fn count(number: usize, one: &str, many: &str) -> String {
     let noun = if number == 1 { one } else { many };
     format!("{} {noun}", grouped(number as u64))
 }
 
-/// `m1`, `m1 and m2`, `m1, m2 and m3`.
+/// Formats a list: `m1`, `m1 and m2`, `m1, m2 and m3`.
 pub fn listed<T: AsRef<str>>(items: &[T]) -> String {
     match items {
         [] => "none".to_owned(),
@@ -83,7 +83,7 @@ pub fn listed<T: AsRef<str>>(items: &[T]) -> String {
     }
 }
 
-/// Checks of a backup in one paragraph. Of a digest its begin is enough: the whole one is in the backup's manifest.
+/// Joins a backup's checks into one paragraph. Digests are abbreviated, since the manifest has them in full.
 pub fn checks(checks: &[String]) -> String {
     const DIGITS: usize = 64;
     const SHOWN: usize = 8;
@@ -98,7 +98,7 @@ pub fn names(members: &[MemberName]) -> String {
     listed(&members)
 }
 
-/// Bytes that move: `12 MB of 41 MB (29 %), 11 MB/s, 3 s left`. `elapsed` is since the first byte.
+/// Formats transfer progress: `12 MB of 41 MB (29 %), 11 MB/s, 3 s left`. `elapsed` starts at the first byte.
 pub fn transfer(done: Bytes, total: Option<Bytes>, elapsed: Duration) -> String {
     let mut text = match total {
         Some(total) if total.0 > 0 => {
@@ -107,7 +107,7 @@ pub fn transfer(done: Bytes, total: Option<Bytes>, elapsed: Duration) -> String 
         }
         _ => done.to_string(),
     };
-    // A rate over less than half a second says nothing.
+    // A rate measured over less than half a second is not meaningful.
     let ms = elapsed.as_millis();
     if ms < 500 || done.0 == 0 {
         return text;

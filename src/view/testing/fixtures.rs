@@ -1,4 +1,4 @@
-//! Plans and refusals as the planner makes them, for tests of what is rendered.
+//! Sample plans like the planner's, for view tests.
 
 use std::collections::BTreeMap;
 
@@ -89,7 +89,7 @@ fn after_a_start(member: &str, to: &str, settle: Option<Gate>) -> Vec<Gate> {
     gates
 }
 
-/// What differs between the member steps of the fixtures.
+/// The parts that differ between the fixtures' member steps.
 struct Change<'a> {
     member: &'a str,
     role: Role,
@@ -236,7 +236,7 @@ fn plan(kind: Kind, basis: Basis, from: Option<&str>, to: &str) -> Plan {
     }
 }
 
-/// 3.1.20 -> 3.2.32 on three healthy members, m2 leads.
+/// An upgrade from 3.1.20 to 3.2.32 on three healthy members. m2 is the leader.
 pub fn upgrade() -> Plan {
     let (from, to) = ("3.1.20", "3.2.32");
     let step = |id, member, role, why| {
@@ -280,7 +280,7 @@ pub fn upgrade() -> Plan {
     plan
 }
 
-/// 3.7.1 -> 3.6.14: the same steps, and etcd is told first.
+/// A downgrade from 3.7.1 to 3.6.14: the upgrade's steps, preceded by enabling the downgrade.
 pub fn way_down() -> Plan {
     let (from, to) = ("3.7.1", "3.6.14");
     let mut plan = Plan { kind: Kind::Downgrade, ..upgrade() };
@@ -309,7 +309,7 @@ pub fn way_down() -> Plan {
     plan
 }
 
-/// The same, held before the point of no return.
+/// The upgrade, paused before the point of no return.
 pub fn held_upgrade() -> Plan {
     let mut plan = upgrade();
     for rung in &mut plan.rungs {
@@ -318,7 +318,7 @@ pub fn held_upgrade() -> Plan {
     plan
 }
 
-/// 2.1.3 -> 2.2.5 with 78 MB of v2 data: two minutes a member.
+/// An upgrade from 2.1.3 to 2.2.5 with 78 MB of v2 data, which takes two minutes per member.
 pub fn upgrade_with_settle() -> Plan {
     let (from, to) = ("2.1.3", "2.2.5");
     let settle = || {
@@ -369,7 +369,7 @@ pub fn upgrade_with_settle() -> Plan {
     plan
 }
 
-/// m1 is at the new version, m3 has the new binary but an old process, m2 is old.
+/// m1 runs the new version, m3 has the new binary but an old process, and m2 runs the old version.
 pub fn mixed() -> Plan {
     let (from, to) = ("3.1.20", "3.2.32");
     let mut plan = plan(Kind::Upgrade, basis([Some(to), Some(from), Some(from)], Some("3.1")), Some(from), to);
@@ -411,7 +411,7 @@ pub fn mixed() -> Plan {
     plan
 }
 
-/// Three members where nothing is.
+/// Creates three members on empty hosts.
 pub fn creation() -> Plan {
     let to = "3.2.32";
     let nobody = MemberBasis {
@@ -543,7 +543,7 @@ fn replacement() -> Replacement {
     }
 }
 
-/// 3.2.32 back to 3.1.20 by the rollback points of all members; m2 has the longest log.
+/// A rollback from 3.2.32 to 3.1.20 using all members' rollback points. m2 has the longest log.
 pub fn whole_rollback() -> Plan {
     let (from, to) = ("3.2.32", "3.1.20");
     let mut plan = plan(Kind::Rollback, basis([Some(from); 3], Some("3.2")), Some(from), to);
@@ -608,7 +608,7 @@ pub fn whole_rollback() -> Plan {
     plan
 }
 
-/// Everything is as declared.
+/// A plan with no changes.
 pub fn nothing_to_do() -> Plan {
     let to = "3.2.32";
     let mut plan = plan(Kind::NothingToDo, basis([Some(to); 3], Some("3.2")), Some(to), to);

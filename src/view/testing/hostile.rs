@@ -1,4 +1,4 @@
-//! Plans and journals whose every free text is hostile, for tests of what is rendered.
+//! Plans and journals with hostile text in every free-text field, for view tests.
 
 use serde_json::Value;
 
@@ -6,7 +6,7 @@ use crate::plan::model::{Foreseen, Plan};
 use crate::units::Span;
 use crate::view::testing::fixtures::upgrade;
 
-/// Texts that mean something to a terminal, HTML, Markdown, Mermaid or Graphviz.
+/// Strings that are special to a terminal, HTML, Markdown, Mermaid or Graphviz.
 pub const HOSTILE: &[&str] = &[
     "a|b||c\\|d",
     "`` ` ``` code `",
@@ -32,7 +32,7 @@ pub const HOSTILE: &[&str] = &[
     "    four spaces",
 ];
 
-/// Fields whose texts come from people, hosts or etcd, and are not checked to be of some form.
+/// Fields whose text comes from users, hosts or etcd, and is not validated.
 const FREE: &[&str] = &[
     "why",
     "text",
@@ -63,14 +63,14 @@ const FREE: &[&str] = &[
     "binary_path",
 ];
 
-/// The upgrade of the fixtures, with this text in every place where some text may stand.
+/// Returns the upgrade fixture with this text in every free-text field.
 pub fn hostile_everywhere(text: &str) -> Plan {
     let mut plan = serde_json::to_value(upgrade()).unwrap();
     put(&mut plan, false, text);
     serde_json::from_value(plan).unwrap()
 }
 
-/// Puts the text into every free field below.
+/// Recursively writes the text into every free-text field.
 pub fn put(value: &mut Value, is_free: bool, text: &str) {
     match value {
         Value::String(old) if is_free => *old = text.to_owned(),
@@ -84,7 +84,7 @@ pub fn put(value: &mut Value, is_free: bool, text: &str) {
     }
 }
 
-/// Two rungs: the upgrade of the fixtures, and one more that is foreseen.
+/// Returns the upgrade fixture with a second, forecast rung.
 pub fn climb() -> Plan {
     let mut plan = upgrade();
     let mut rung = plan.rungs[0].clone();

@@ -1,9 +1,9 @@
-//! Refusals as the planner makes them, for tests of what is rendered.
+//! Sample refusals like the planner's, for view tests.
 
 use crate::plan::model::Refusal;
 use crate::plan::testing::name;
 
-/// Why there is no plan.
+/// Returns three sample refusals.
 pub fn refusals() -> Vec<Refusal> {
     vec![
         Refusal {

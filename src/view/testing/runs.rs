@@ -1,4 +1,4 @@
-//! Events of runs as the driver sends them, for tests of what is told.
+//! Sample run events like the driver's, for view tests.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use crate::plan::testing::name;
 use crate::spec::model::Probe;
 use crate::units::{Bytes, MemberName, RaftIndex, Revision, Sha256, Span};
 
-/// Builds a journal: each entry takes a second.
+/// Builds a journal with one entry per second.
 #[derive(Default)]
 struct Run {
     events: Vec<Event>,
@@ -135,7 +135,7 @@ fn said(text: &str, times: u64) -> LogLine {
     LogLine { text: text.to_owned(), times }
 }
 
-/// Each effect of a plan, done.
+/// Returns the events of a run in which every effect of the plan succeeds.
 pub fn all_done(plan: &Plan) -> Vec<Event> {
     let mut run = Run::default();
     run.started();
@@ -148,7 +148,7 @@ pub fn all_done(plan: &Plan) -> Vec<Event> {
     run.events
 }
 
-/// Of [`crate::view::testing::fixtures::upgrade`], all well but for one log line.
+/// A successful run of [`crate::view::testing::fixtures::upgrade`], with one unexpected log line.
 pub fn good() -> (Vec<Event>, Ending) {
     let mut run = Run::default();
     run.prepared();
@@ -169,7 +169,7 @@ pub fn good() -> (Vec<Event>, Ending) {
     (run.events, Ending::Succeeded)
 }
 
-/// The new binary of m3 does not come up; its log is hostile.
+/// A run in which m3's new binary fails to start, and logs hostile text.
 pub fn failed() -> (Vec<Event>, Ending) {
     let mut run = Run::default();
     run.prepared();
@@ -227,7 +227,7 @@ fn measured(tries: u64, errors: u64, stall_ms: u64, stalled_at_ms: u64) -> Measu
     Measured { tries, errors, causes, p50_ms, p99_ms, stall_ms, stalled_at_ms }
 }
 
-/// By member: tries, and how many were not answered.
+/// Builds availability from each member's request and error counts.
 fn answers(of: &[(&str, u64, u64)], stall_ms: u64, stalled_at_ms: u64) -> Answers {
     let members: BTreeMap<MemberName, Measured> = of
         .iter()
@@ -238,7 +238,7 @@ fn answers(of: &[(&str, u64, u64)], stall_ms: u64, stalled_at_ms: u64) -> Answer
     Answers { probe: Probe::Read, cluster, members, strip: None }
 }
 
-/// As [`good`], and clients were watched: the leader's turn was felt.
+/// Like [`good`], with availability probes. The leader's restart causes a stall.
 pub fn watched() -> (Vec<Event>, Ending) {
     let mut run = Run::default();
     let seen = |run: &mut Run, step, answers| run.entry(Entry::Availability { step, answers });
@@ -267,7 +267,7 @@ pub fn watched() -> (Vec<Event>, Ending) {
     (run.events, Ending::Succeeded)
 }
 
-/// No member answered for too long while m1 was done.
+/// A run in which no member responds for too long during m1's step.
 pub fn stalled() -> (Vec<Event>, Ending) {
     let mut run = Run::default();
     run.prepared();
@@ -293,7 +293,7 @@ pub fn stalled() -> (Vec<Event>, Ending) {
     (run.events, ending)
 }
 
-/// Ctrl-C while m1 is done.
+/// A run that receives Ctrl-C during m1's step.
 pub fn interrupted() -> (Vec<Event>, Ending) {
     let mut run = Run::default();
     run.prepared();

@@ -25,7 +25,7 @@ impl Schema {
     }
 }
 
-/// How `value` violates the schema that its `type` names, if it does.
+/// Returns how `value` violates the schema that its `type` names, if it does.
 pub fn fault(value: &Value) -> Option<String> {
     value["type"].as_str().map_or_else(|| Some("it has no type".to_owned()), |name| fault_by(name, value))
 }

@@ -1,4 +1,4 @@
-//! How strict a schema is, for tests.
+//! Measures how strict a schema is, for tests.
 
 use std::collections::BTreeSet;
 
@@ -6,9 +6,9 @@ use serde_json::Value;
 
 use crate::view::testing::schema;
 
-/// What a schema lets through of a whole that holds, with each field left out in turn, and with one more field in each
-/// object: `-summary.leader` may be missing, `+basis.members` may hold whatever else there is. Elements of a list are
-/// told apart by their `type`.
+/// Returns the changes to a valid document that the schema still accepts. Each field is removed in turn, and an extra
+/// field is added to each object. `-summary.leader` means that the field is optional, and `+basis.members` that the
+/// object accepts unknown fields. List elements are distinguished by their `type`.
 pub(crate) fn let_through(schema: &str, whole: &Value) -> BTreeSet<String> {
     let mut places = Vec::new();
     objects_of(whole, String::new(), String::new(), &mut places);
@@ -35,7 +35,7 @@ pub(crate) fn let_through(schema: &str, whole: &Value) -> BTreeSet<String> {
     let_through
 }
 
-/// Each object, by a name for people and by its JSON pointer.
+/// Collects each object's readable path and JSON pointer.
 fn objects_of(value: &Value, place: String, pointer: String, into: &mut Vec<(String, String)>) {
     match value {
         Value::Object(fields) => {

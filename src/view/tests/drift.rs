@@ -1,4 +1,4 @@
-//! Status and drift as they are shown; and that no name that comes from a host or a spec breaks out of its place.
+//! Tests the status and drift views, including the escaping of text from hosts and specs.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ use crate::watch::{Counts, Last, Trouble, change};
 
 const WIDTHS: [usize; 3] = [60, 100, 200];
 
-/// Things that would do something in a terminal, HTML, XML, Markdown, JSON or a metric's label.
+/// Characters that are special in a terminal, HTML, XML, Markdown, JSON or a metric label.
 const HOSTILE: &str = "x\u{1b}[2J\u{202e}\"'<script>&]]>|`*_[a](b)\\\n\u{0}\u{fffe}@all{}";
 
 fn at_all_widths(render: impl Fn(Style) -> String) -> String {
@@ -93,7 +93,7 @@ fn json_of_status_and_drift() {
     assert_snapshot!(format!("{}\n{}", text(status), text(drift)));
 }
 
-/// The text, the file and what holds the names of one look, with a hostile one in every place.
+/// Returns a drift result with hostile text in every free-text field.
 fn hostile() -> Drift {
     let mut drift = drifted();
     drift.looked_at = HOSTILE.to_owned();
@@ -198,7 +198,7 @@ fn notices() {
     assert_snapshot!(all.map(|one| serde_json::to_string_pretty(&one).unwrap()).join("\n"));
 }
 
-/// The elements are those of the page itself, whatever the names say.
+/// The page contains only its own elements, whatever the input.
 #[test]
 fn a_name_makes_no_html() {
     let page = page_html(Some(&last(Ok(hostile()))), Span::from_secs(900));
@@ -213,7 +213,7 @@ fn a_name_makes_no_html() {
     assert!(!tags(&failed).contains("script"), "{failed}");
 }
 
-/// Strict enough for what is written here: elements are closed in their order, nothing raw stands in between.
+/// A minimal XML check: elements are closed in order, and special characters are escaped.
 #[test]
 fn junit_stays_xml() {
     let text = drift_junit(&hostile());
@@ -245,7 +245,7 @@ fn a_look_that_could_not_be_taken_is_an_error_for_ci() {
     assert!(drift_junit_failed("", "x", at).contains("name=\"drift\""));
 }
 
-/// By the rules of the text format: each line a comment, or a name, labels in quotes with three escapes, and a number.
+/// Checks the text format: each line is a comment, or a name with quoted labels (three escapes allowed) and a number.
 #[test]
 fn metrics_stay_one_a_line() {
     let text = drift_metrics(HOSTILE, Looked::Seen(&hostile()), Duration::ZERO, OffsetDateTime::UNIX_EPOCH);

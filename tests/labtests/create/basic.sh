@@ -1,20 +1,20 @@
 #!/usr/bin/env bash
-# A cluster that quorate makes on empty hosts, as systemd units, and takes on to
-# the next minor; and the hosts where it must not: something is there already.
+# Creates a cluster of systemd units on empty hosts and upgrades it by one minor version. Also checks that creation is
+# refused on hosts with traces of an existing member.
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh
 . "$TESTS/specs/lib.sh"
 
-# A host without what quorate made, or a test put there.
+# Removes everything that quorate or the test put on a host.
 clear_host() {
   on_host "$1" 'systemctl --quiet disable --now etcd.service 2>/dev/null || true
     rm -rf /etc/systemd/system/etcd.service /var/lib/etcd* /usr/local/bin/etcd* /usr/local/lib/quorate
     systemctl daemon-reload; systemctl reset-failed'
 }
 
-# not_created WORD...: creation is refused, and no host gets a unit of ours.
+# not_created WORD...: checks that creation is refused and that no host gets a unit.
 not_created() {
   local word host
   run_expect 1 quorate apply -auto-approve -var release=3.1.20
@@ -26,62 +26,62 @@ not_created() {
 }
 
 something_is_there() {
-  # Made while all hosts are empty.
+  # Save a plan while all hosts are empty.
   run_expect 0 quorate plan -out="$WORK/new.plan" -var release=3.1.20
-  say "an etcd of another unit runs on h2"
+  say "h2 runs etcd in another unit"
   lab_etcd 3.1.20 --hosts h2 --unit other.service --data /var/lib/other
   not_created "h2" "a running etcd, pid"
   start_writer other "http://10.77.0.12:2379"
   stop_writer other
   "$TESTS/lab/remove-etcd"
-  say "a stopped member is on h2, of another unit, at another path"
+  say "h2 has a stopped member with another unit and path"
   lab_etcd 3.1.20 --hosts h2 --unit kv.service --binary /opt/kv/etcd-v3.1.20 --data /var/lib/docker/volumes/infra_etcd/_data
   on_host h2 systemctl stop kv.service
   not_created "h2" "/etc/systemd/system/kv.service, which starts an etcd" "member data in /var/lib/docker/volumes/infra_etcd/_data"
   run_expect 1 quorate apply "$WORK/new.plan"
   assert_contains "$OUT$ERR" "/etc/systemd/system/kv.service, which starts an etcd"
   "$TESTS/lab/remove-etcd"
-  say "data of a member is on h2, and no unit"
+  say "h2 has member data but no unit"
   on_host h2 'mkdir -p /var/lib/etcd/member/snap /var/lib/etcd/member/wal && echo x >/var/lib/etcd/member/snap/db'
   not_created "h2" "/var/lib/etcd"
   run_expect 0 on_host h2 test -s /var/lib/etcd/member/snap/db
   clear_host h2
-  say "the same at another path, with its log elsewhere"
+  say "the same at another path, with a separate WAL directory"
   on_host h2 'mkdir -p /data/kv/member/snap /data/wal && echo x >/data/kv/member/snap/db && echo x >/data/wal/0-0.wal'
   not_created "h2" "member data in /data/kv"
   on_host h2 rm -r /data
-  say "what a container has written is on h2"
+  say "h2 has member data in a container layer"
   on_host h2 'mkdir -p /var/lib/docker/overlay2/0a1b/diff/default.etcd/member/snap'
   not_created "h2" "member data in /var/lib/docker/overlay2/0a1b/diff/default.etcd"
   on_host h2 rm -r /var/lib/docker
-  say "an override is on h2, without its unit"
+  say "h2 has a drop-in without its unit"
   on_host h2 'mkdir /etc/systemd/system/etcd.service.d &&
     printf "[Service]\nExecStart =\nExecStart = /opt/etcd/etcd --name x\n" >/etc/systemd/system/etcd.service.d/override.conf'
   not_created "h2" "/etc/systemd/system/etcd.service.d/override.conf, which starts an etcd"
   on_host h2 rm -r /etc/systemd/system/etcd.service.d
-  say "a unit of that name is on h2, and was never started"
+  say "h2 has a unit with the same name that was never started"
   on_host h2 'printf "[Service]\nExecStart=/bin/true\n" >/etc/systemd/system/etcd.service && systemctl daemon-reload'
   not_created "h2" "etcd.service"
   assert_contains "$(on_host h2 cat /etc/systemd/system/etcd.service)" "ExecStart=/bin/true"
   clear_host h2
-  say "a program called etcd is on h2, where the new member's would go"
+  say "h2 has a program called etcd at the new binary's path"
   on_host h2 cp /bin/true /usr/local/bin/etcd
   not_created "h2" "there is a /usr/local/bin/etcd already, which does not say that it is etcd"
   run_expect 1 quorate apply "$WORK/new.plan"
   run_expect 0 on_host h1 test ! -e /usr/local/lib/quorate
   on_host h2 rm /usr/local/bin/etcd
-  say "the disk for the data of h2 is not mounted"
+  say "the data disk of h2 is not mounted"
   on_host h2 'echo "/dev/sdz1 /var/lib/etcd ext4 nofail 0 2" >>/etc/fstab'
   not_created h2 "/etc/fstab has a disk for /var/lib/etcd, which is not mounted"
   on_host h2 'sed -i /sdz1/d /etc/fstab'
-  say "h2 cannot be reached"
+  say "h2 is unreachable"
   "$TESTS/lab/power" h2 off
   not_created "h2"
   "$TESTS/lab/power" h2 on
   wait_for 60 "h2 is back" on_host h2 true
 }
 
-# The account is made with the members: nobody could have given it the keys before.
+# The account is created with the members, so it cannot have been given access to the keys beforehand.
 keys_of_root() {
   local host settings='cert-file = "/etc/new.crt", key-file = "/etc/new.key"'
   openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 -subj /CN=new -keyout "$WORK/new.key" \
@@ -106,14 +106,14 @@ as_declared() {
   assert_eq "$(on_host "$1" stat -c %U:%a /var/lib/etcd)" etcd:700 "data directory on $1"
   assert_eq "$(on_host "$1" stat -c %U:%a /usr/local/bin/etcd)" root:755 "binary on $1"
   # shellcheck disable=SC2016 # the host expands it
-  assert_eq "$(on_host "$1" 'stat -c %U /proc/$(systemctl show -p MainPID --value etcd.service)')" etcd "who runs it on $1"
+  assert_eq "$(on_host "$1" 'stat -c %U /proc/$(systemctl show -p MainPID --value etcd.service)')" etcd "process owner on $1"
   unit=$(on_host "$1" cat /etc/systemd/system/etcd.service)
   assert_contains "$unit" "snapshot-count=5000"
 }
 
 created() {
-  say "created, and upgraded"
-  # As where a disk of its own was made for the data.
+  say "create and upgrade"
+  # Simulate a dedicated data disk.
   on_host h1 mkdir -p /var/lib/etcd/lost+found
   apply 3.1.20
   each_lab_host as_declared
@@ -123,13 +123,13 @@ created() {
   apply 3.2.32
   stop_writer created
   each_lab_host as_declared
-  # A member of a cluster that exists is never made anew, empty.
+  # A member of an existing cluster is never recreated with empty data.
   on_host h2 'systemctl stop etcd.service && rm -rf /var/lib/etcd'
   run_expect 1 quorate apply -auto-approve -var release=3.2.32
   run_expect 0 on_host h2 test ! -e /var/lib/etcd/member
 }
 
-# A creation that ended by a mistake in the spec goes on once that is mended.
+# A creation that failed on a mistake in the spec resumes once the mistake is fixed.
 mended() {
   on_host h1 mkdir -p /var/lib/etcd/lost+found
   cp "$SPEC/cluster.hcl" "$WORK/right.hcl"
@@ -147,7 +147,7 @@ something_is_there
 say "keys that only root can read"
 keys_of_root
 created
-say "a creation whose spec was wrong"
+say "a creation with a mistake in the spec"
 each_lab_host clear_host
 use_lab_spec mended create
 mended

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Hosts that lose power while their member is in hand: stopped, swapped, starting.
-# systemd brings the member up as it then is; apply finishes; the client that
-# writes all the way loses nothing. A unit that would not come up is warned of.
+# Hosts lose power while their member is being upgraded: when it is stopped, swapped or starting. systemd starts
+# whichever binary is installed, apply finishes, and the writing client loses nothing. A unit that is not enabled gets a
+# warning.
 # suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
@@ -14,7 +14,7 @@ is_healthy() { "${IN_NET[@]}" curl -fsS -m 2 "http://10.77.0.1${1#h}:2379/health
 all_healthy() { is_healthy h1 && is_healthy h2 && is_healthy h3; }
 version_of() { "${IN_NET[@]}" curl -fsS -m 2 "http://10.77.0.1${1#h}:2379/version" | text_field etcdserver; }
 
-# loses_power ENTRY EFFECT: at that line of the journal, the host of the member in hand.
+# loses_power ENTRY EFFECT: power-cycles the current member's host at that journal entry.
 loses_power() {
   local host status=0
   begin 3.2.32
@@ -25,10 +25,10 @@ loses_power() {
   wait_for 60 "$host is healthy" is_healthy "$host"
   resume
   wait "$APPLY" || status=$?
-  [[ $status == 0 || $status == 1 ]] || fail "apply ended with $status: $(tail -n 30 "$WORK/apply")"
+  [[ $status == 0 || $status == 1 ]] || fail "apply exited with $status: $(tail -n 30 "$WORK/apply")"
   [[ $(stopped_members | wc -w) -le 3 ]] || fail "a member was stopped twice: $(stopped_members)"
   wait_for 30 "all are healthy" all_healthy
-  echo "note: power lost at $1 $2 on $host: apply ended with $status; then $(for h in h1 h2 h3; do version_of $h; done | xargs)"
+  echo "note: power lost at $1 $2 on $host: apply exited with $status; then $(for h in h1 h2 h3; do version_of $h; done | xargs)"
 }
 
 not_enabled() {

@@ -1,8 +1,6 @@
 #!/usr/bin/env bash
-# The lab is itself to be trusted: hosts boot, etcd gets healthy in every way
-# that somebody else may have installed it, the writer sees a hand-written
-# rolling upgrade lose nothing, a host can be cut off from power and reboots,
-# and nothing of the lab stays behind.
+# Tests the lab itself: hosts boot, etcd becomes healthy with every installation style, a hand-written rolling upgrade
+# loses no writes, hosts survive power cuts and reboots, and the lab leaves nothing behind.
 # suite: full
 # runs: first
 # shellcheck source=tests/lib.sh
@@ -12,12 +10,12 @@ boots_three_hosts() {
   start_lab 3 --tls
   local host
   for host in h1 h2 h3; do assert_eq "$(on_host "$host" hostname)" "$host" hostname; done
-  assert_eq "$("$TESTS/lab/net" ssh -F "$LAB_DIR/ssh_config" deploy-h2 sudo -n id -un)" root "sudo of deploy"
+  assert_eq "$("$TESTS/lab/net" ssh -F "$LAB_DIR/ssh_config" deploy-h2 sudo -n id -un)" root "sudo as deploy"
   run_expect 1 "$TESTS/lab/net" ssh -F "$LAB_DIR/ssh_config" -o User=nosudo h2 sudo -n true
   run_expect 1 "$TESTS/lab/net" ssh -F "$LAB_DIR/ssh_config" -o User=asksudo h2 sudo -n true
 }
 
-# installs VERSION OPTION...: gets healthy, a writer works with it, goes again.
+# installs VERSION OPTION...: installs etcd, checks it with a writer, and removes it.
 installs() {
   lab_etcd "$@"
   writes=$((${writes:-0} + 1))
@@ -58,7 +56,7 @@ leaves_nothing() {
   id=q$(printf '%s' "$(cd "$LAB_DIR" && pwd -P)" | sha256sum | cut -c1-6)
   "$TESTS/lab/down"
   "$TESTS/lab/down"
-  assert_eq "$(ls -A "$LAB_DIR")" "" "files of the lab"
+  assert_eq "$(ls -A "$LAB_DIR")" "" "files left by the lab"
   assert_no_file "/run/netns/$id"
   assert_eq "$(find /sys/fs/cgroup -type d -name "quorate-$id")" "" cgroups
   assert_eq "$(grep -c "$LAB_DIR" /proc/self/mounts || true)" 0 mounts
@@ -66,7 +64,7 @@ leaves_nothing() {
 
 say "boot"
 boots_three_hosts
-say "every way of installing"
+say "every installation style"
 installs 3.1.20 --config flags
 installs 3.1.20 --config env --tls --unit etcd-main.service --binary /opt/etcd/bin/etcd
 installs 3.1.20 --config file --tls --user etcd --data "/srv/etcd data"
@@ -75,7 +73,7 @@ installs 3.2.32 --config file --user etcd --set snapshot-count=5000
 installs 2.1.1 --config flags --user etcd
 installs 2.1.1 --config env --tls --data "/srv/etcd data"
 installs 2.2.5 --config flags --tls --unit etcd2.service
-say "upgrades by a script"
+say "scripted upgrades"
 upgrades_by_hand 3.1.20 3.2.32
 upgrades_by_hand 3.1.20 3.2.32 --tls --user etcd --config env
 upgrades_by_hand 2.1.1 2.2.5

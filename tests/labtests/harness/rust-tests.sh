@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# The runtime room's own tests on a booted host: units that start, die, hang, are
-# masked; by SSH as a user with sudo.
+# Runs the runtime module's Rust tests against a lab host, over SSH as a sudo user: units that start, crash, hang or are
+# masked.
 # suite: full
 set -euo pipefail
 # shellcheck source=tests/lib.sh

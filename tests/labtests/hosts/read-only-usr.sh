@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Hosts as CoreOS and Flatcar are: /usr is read-only, and etcd is in /opt. The plan says where releases could go, and then
-# the upgrade is as any other.
+# Hosts like CoreOS and Flatcar, with a read-only /usr and etcd in /opt. The plan suggests another place for releases,
+# and the upgrade then runs normally.
 # suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
@@ -9,7 +9,7 @@
 
 is_healthy() { "${IN_NET[@]}" curl -fsS -m 2 "http://10.77.0.1${1#h}:2379/health" | grep true; }
 
-# As part of the image there is an etcd as well, which nobody starts.
+# The image also contains an etcd in /usr, which is never started.
 lock_usr() {
   on_host "$1" "mkdir -p /opt/bin && cp -p /usr/local/bin/etcd /opt/bin/ &&
     sed -i 's|^ExecStart=/usr/local/bin/etcd|ExecStart=/opt/bin/etcd|' /etc/systemd/system/etcd.service &&

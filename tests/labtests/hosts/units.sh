@@ -1,8 +1,7 @@
 #!/usr/bin/env bash
-# Hosts as others have made them: a binary that is a link, that a package owns, of
-# another owner and mode; units with drop-ins, wrappers, Restart=always; file
-# systems that are read-only or execute nothing; a memory limit; a second etcd.
-# Kept as they were, or refused, or put back; the second etcd is never touched.
+# Hosts with varied setups: a binary that is a link, belongs to a package, or has another owner and mode; units with
+# drop-ins, wrappers and Restart=always; read-only and noexec file systems; a memory limit; and a second etcd. Each
+# setup is preserved, refused or rolled back, and the second etcd is never touched.
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
@@ -16,7 +15,7 @@ is_healthy() { "${IN_NET[@]}" curl -fsS -m 2 "http://10.77.0.1${1#h}:2379/health
 all_healthy() { is_healthy h1 && is_healthy h2 && is_healthy h3; }
 version_of() { "${IN_NET[@]}" curl -fsS -m 2 "http://10.77.0.1${1#h}:2379/version" | text_field etcdserver; }
 unit_started() { on_host "$1" systemctl show -p ActiveEnterTimestampMonotonic --value etcd.service; }
-nothing_was_started() { assert_eq "$(each_lab_host unit_started)" "$started" "starts of etcd after $1"; }
+nothing_was_started() { assert_eq "$(each_lab_host unit_started)" "$started" "etcd start times after $1"; }
 refused_on_host() {
   local word
   run_expect 1 quorate apply -auto-approve -var release=3.2.32
@@ -30,7 +29,7 @@ a_second_etcd() {
       --listen-client-urls http://127.0.0.1:12379 --advertise-client-urls http://127.0.0.1:12379 \
       --listen-peer-urls http://127.0.0.1:12380 --initial-advertise-peer-urls http://127.0.0.1:12380 \
       --initial-cluster second=http://127.0.0.1:12380'
-  wait_for 20 "the second etcd takes a key" on_host h2 'curl -fsS -m 2 -X PUT -d value=mine http://127.0.0.1:12379/v2/keys/whose'
+  wait_for 20 "the second etcd accepts a write" on_host h2 'curl -fsS -m 2 -X PUT -d value=mine http://127.0.0.1:12379/v2/keys/whose'
   second=$(what_is_second)
 }
 # shellcheck disable=SC2016 # the host expands it
@@ -41,17 +40,17 @@ what_is_second() {
 }
 
 as_others_made_them() {
-  # A link; and a drop-in with a variable of its own.
+  # A symbolic link, and a drop-in that sets a variable.
   on_host h1 'mkdir -p /opt/etcd-3.1.20 /etc/systemd/system/etcd.service.d && mv /usr/bin/etcd /opt/etcd-3.1.20/etcd &&
     ln -s /opt/etcd-3.1.20/etcd /usr/bin/etcd &&
     printf "[Service]\nEnvironment=ETCD_SNAPSHOT_COUNT=7000\n" >/etc/systemd/system/etcd.service.d/ours.conf'
-  # A package's; started by a wrapper.
+  # Owned by a package, and started by a wrapper.
   on_host h2 'mkdir -p /root/p/DEBIAN /root/p/usr/bin && cp /usr/bin/etcd /root/p/usr/bin/etcd &&
     printf "Package: etcd-of-ours\nVersion: 3.1.20\nArchitecture: all\nMaintainer: us\nDescription: etcd\n" >/root/p/DEBIAN/control &&
     dpkg-deb -Znone --build /root/p /root/p.deb >/dev/null && dpkg -i /root/p.deb >/dev/null &&
     printf "#!/bin/sh\nulimit -n 9000\nexec /usr/bin/etcd \"\$@\"\n" >/opt/run-etcd && chmod 755 /opt/run-etcd &&
     sed -i "s|^ExecStart=/usr/bin/etcd|ExecStart=/opt/run-etcd|" /etc/systemd/system/etcd.service'
-  # Of another owner and mode.
+  # A different owner and mode.
   on_host h3 'chown root:etcd /usr/bin/etcd && chmod 750 /usr/bin/etcd'
   local host
   for host in h1 h2 h3; do
@@ -75,8 +74,8 @@ refusals() {
   on_host h1 'systemctl daemon-reload'
 }
 
-# A 3.2.32 that takes more memory than a host has, as a member. The real one, which
-# it is elsewhere, has the same path here and on the hosts.
+# Builds a fake 3.2.32 that uses more memory than a host has when it runs as a member. Otherwise it runs the real
+# binary, which has the same path here and on the hosts.
 hungry_release() {
   local host
   install -D -m 755 "$("$TESTS/fixtures/get" 3.2.32)/etcd" "$WORK/real/etcd"
@@ -89,16 +88,16 @@ hungry_release() {
 out_of_memory() {
   local host
   for host in h1 h2 h3; do
-    "$TESTS/lab/power" "$host" memory 500 || { echo "note: the memory of a host cannot be limited here" && return; }
+    "$TESTS/lab/power" "$host" memory 500 || { echo "note: this machine cannot limit the memory of a host" && return; }
   done
   hungry_release
   run_expect 1 quorate apply -auto-approve -var release=3.2.32 -var "releases=$WORK/hungry"
   JOURNAL=$(journal)
   host=$(stopped_members)
-  assert_eq "$(put_back_members)" "$host" "members put back"
-  # systemd tells it by cgroups of version 2; by those of version 1 it sees a signal.
+  assert_eq "$(put_back_members)" "$host" "rolled-back members"
+  # systemd reports an OOM kill only with cgroup v2. With v1 it sees just a signal.
   grep -qE "killed by the kernel: out of memory|by the kernel for want of memory" <<<"$(squeezed "$OUT")" ||
-    fail "the reason is not named: $OUT"
+    fail "the output does not give the reason: $OUT"
   assert_contains "$OUT" "$host runs its old binary again"
   assert_eq "$(version_of "$host")" 3.1.20 "version of $host"
   for host in h1 h2 h3; do "$TESTS/lab/power" "$host" memory 8000; done
@@ -120,7 +119,7 @@ a_start_that_fails() {
   for host in h1 h2 h3; do
     on_host "$host" 'rm /etc/systemd/system/etcd.service.d/pre.conf && systemctl daemon-reload'
   done
-  # A script around etcd does not tell its options while it is stopped; the others are brought up by apply.
+  # A wrapper script hides the options while its member is stopped. Apply starts the other members itself.
   if [[ $host_down == h2 ]]; then
     on_host h2 'systemctl stop etcd.service'
     run_expect 1 quorate plan -var release=3.2.32
@@ -144,7 +143,8 @@ as_they_were() {
   assert_eq "$(what_is_second)" "$second" "the second etcd"
 }
 
-# The package's old binary comes back: first under the running member, then with a restart that ends in a crash loop.
+# The package reinstalls the old binary: first while the member is running, then with a restart that causes a crash
+# loop.
 package_reinstalled() {
   local before
   before=$(unit_started h2)
@@ -154,7 +154,7 @@ package_reinstalled() {
   run_expect 0 quorate apply -auto-approve -var release=3.2.32
   assert_contains "$OUT" "dpkg-divert --local --no-rename --add /usr/bin/etcd"
   assert_contains "$(on_host h2 '/usr/bin/etcd --version')" 3.2.32
-  assert_eq "$(unit_started h2)" "$before" "the start of h2"
+  assert_eq "$(unit_started h2)" "$before" "start time of h2"
 
   on_host h2 'sed -i "s|^ExecStart=/opt/run-etcd|ExecStart=/usr/bin/etcd|" /etc/systemd/system/etcd.service && systemctl daemon-reload &&
     dpkg -i /root/p.deb >/dev/null && systemctl stop etcd.service && systemctl --no-block start etcd.service'
@@ -171,12 +171,12 @@ says_of_h3() {
   run_expect 2 quorate status -json -var release=3.2.32
   json "$WORK/OUT" '.status.members[] | select(.name == "h3") | .unwell' | grep -F "$1"
 }
-# Its unit and its journal say how a member ended.
+# The unit and its journal show how a member exited.
 why_it_ended() {
   on_host h3 "systemctl stop etcd.service && mv '$DATA/member/wal' /srv/wal && mkdir '$DATA/member/wal'"
-  says_of_h3 "it was told to stop" >/dev/null || fail "that somebody stopped it is not said: $OUT"
+  says_of_h3 "it was told to stop" >/dev/null || fail "status does not report the manual stop: $OUT"
   on_host h3 'systemctl start etcd.service' || true
-  wait_for 30 "why it cannot start" says_of_h3 "with exit status 1, after it had logged: member "
+  wait_for 30 "status reports why it cannot start" says_of_h3 "with exit status 1, after it had logged: member "
   on_host h3 "systemctl stop etcd.service && rmdir '$DATA/member/wal' && mv /srv/wal '$DATA/member/wal' &&
     systemctl reset-failed etcd.service; systemctl start etcd.service"
 }
@@ -187,7 +187,7 @@ lab_etcd 3.1.20 --config flags --user etcd --binary /usr/bin/etcd --unit-line Re
 use_lab_spec units adopt
 # shellcheck disable=SC2153 # from etcd.env
 start_writer units "$ENDPOINTS" "${WRITER_TLS[@]}"
-say "as others made them"
+say "varied host setups"
 a_second_etcd
 as_others_made_them
 started=$(each_lab_host unit_started)
@@ -195,13 +195,13 @@ say "refusals"
 refusals
 say "out of memory"
 out_of_memory
-say "a start that fails whatever the binary"
+say "a start that fails with either binary"
 a_start_that_fails
 say "upgraded"
 apply 3.2.32
 as_they_were
 say "the package is reinstalled"
 package_reinstalled
-say "why it ended"
+say "exit reasons"
 why_it_ended
 stop_writer units

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Hosts where little is where one looks first: the unit is named by its alias, it writes its log
-# to a file, the data directory is a link, and the WAL has a small disk of its own. What will
-# not fit is found by the plan; why a new binary does not start is read from that file.
+# Hosts with unusual paths: the unit is named by its alias and logs to a file, the data directory is a link, and the WAL
+# has its own small disk. The plan detects what will not fit, and the reason for a failed start is read from the log
+# file.
 # suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
@@ -9,7 +9,7 @@
 . "$TESTS/specs/lib.sh"
 
 ON_START='echo "2026-01-02 03:04:05.678901 E | odd: nobody expects this" >&2'
-# systemd starts no 3.2 as long as this is there.
+# Stops systemd from starting 3.2 while /etc/no-3.2 exists.
 UNWANTED='test ! -e /etc/no-3.2 || ! /usr/local/bin/etcd --version | grep -q "Version: 3.2" || { echo "E | odd: not on this host" >&2; exit 1; }'
 
 is_healthy() { "${IN_NET[@]}" curl -fsS -m 2 "http://10.77.0.1${1#h}:2379/health" | grep true; }
@@ -29,7 +29,7 @@ lab_etcd 3.1.20 --unit-line "StandardError=append:/var/log/etcd.log" --unit-line
 use_lab_spec odd adopt 'soak = "0s"' 'verify = "hash"'
 sed -i 's/runtime "systemd" { adopt = true }/runtime "systemd" {\n    unit  = "etcd2"\n    adopt = true\n  }/' "$SPEC/cluster.hcl"
 
-say "a disk of the WAL that takes no copy of it"
+say "a WAL disk that is too small for a copy"
 move h1 500M
 move h2 500M
 move h3 200M
@@ -37,8 +37,8 @@ refused 3.2.32 disk-rollback-point "free on the file system of /srv/wal/etcd" "a
 on_host h3 mount -o remount,size=500M /srv/wal
 
 say "a new binary that does not start"
-# systemd stops these with etcd, and would leave them down.
-needs() { # UNIT WHAT
+# systemd stops these units with etcd, and would leave them down.
+needs() { # UNIT REQUIRED-UNIT
   printf '[Unit]\nRequires=%s\nAfter=%s\n[Service]\nExecStart=/bin/sleep 99999\n' "$2" "$2" |
     on_host "$host" "cat >/etc/systemd/system/$1 && systemctl start $1"
 }
@@ -47,24 +47,24 @@ for host in h1 h2 h3; do
   needs needs-that.service needs-etcd.service
 done
 both_run() {
-  wait_for 30 "what needs etcd runs on $1" on_host "$1" 'systemctl is-active needs-etcd.service && systemctl is-active needs-that.service'
+  wait_for 30 "the dependent units are running on $1" on_host "$1" 'systemctl is-active needs-etcd.service && systemctl is-active needs-that.service'
 }
 run_expect 2 quorate plan -detailed-exitcode -var release=3.2.32
 assert_contains "$OUT" \
   "h1, h2 and h3: needs-etcd.service, needs-that.service go down with etcd.service, and are started again after it"
-if grep -F "copy its data (0 B" <<<"$OUT"; then fail "what a link leads to has no size"; fi
+if grep -F "copy its data (0 B" <<<"$OUT"; then fail "the size of the link's target was not measured"; fi
 run_expect 1 quorate apply -auto-approve -var release=3.2.32
 assert_contains "$OUT$ERR" "E | odd: not on this host"
 lab_at_version 3.1.20
 
 for host in h1 h2 h3; do on_host "$host" rm /etc/no-3.2; done
 
-say "a disk that was mounted over the data of a member that runs"
+say "a disk mounted over the data of a running member"
 run_expect 0 quorate plan -var release=3.2.32
 source=$(grep -oE 'backup +from h[123]' <<<"$OUT" | head -n 1)
 on_host "${source##* }" mount -t tmpfs -o size=200M none /srv/data
 run_expect 1 quorate apply -auto-approve -var release=3.2.32
-# etcd may panic if it is asked for a snapshot now.
+# etcd may panic on a snapshot request now.
 assert_contains "$OUT$ERR" "No snapshot was requested"
 for host in h1 h2 h3; do on_host "$host" mountpoint -q /srv/data || on_host "$host" mount -t tmpfs -o size=200M none /srv/data; done
 on_host "${source##* }" umount /srv/data
@@ -73,7 +73,7 @@ assert_contains "$OUT$ERR" "there is no member data in /var/lib/etcd any more, t
 for host in h1 h2 h3; do on_host "$host" "! mountpoint -q /srv/data || umount /srv/data"; done
 lab_at_version 3.1.20
 
-say "a watchdog that starts what is stopped"
+say "a watchdog that restarts a stopped member"
 for host in h1 h2 h3; do
   on_host "$host" 'systemd-run -q --unit=dog sh -c "while sleep 0.02; do systemctl is-active -q etcd.service || systemctl start etcd.service; done"'
 done
@@ -89,7 +89,7 @@ say "a service that is still starting when etcd is stopped"
 on_host h2 'printf "[Unit]\nRequires=etcd.service\n[Service]\nType=notify\nTimeoutStartSec=0\nExecStart=/bin/sleep 99999\n" \
   >/etc/systemd/system/slow.service && systemctl start --no-block slow.service'
 
-say "it is let in"
+say "the new binary is allowed to start"
 run_expect 0 quorate apply -auto-approve -var release=3.2.32
 assert_contains "$OUT" "odd: nobody expects this"
 lab_at_version 3.2.32
@@ -97,15 +97,15 @@ lab_at_version 3.2.32
 for host in h1 h2 h3; do both_run "$host"; done
 assert_eq "$(on_host h2 systemctl show -p ActiveState --value slow.service)" activating "the service that was starting"
 
-say "a unit that somebody changes"
+say "a unit that is changed externally"
 run_expect 0 quorate drift -var release=3.2.32
-# Of a first drop-in systemd knows nothing before it is reloaded.
+# systemd does not notice a unit's first drop-in until it is reloaded.
 on_host h3 'mkdir /etc/systemd/system/etcd.service.d && printf "[Service]\nUser=nosuch\n" >/etc/systemd/system/etcd.service.d/x.conf'
 on_host h1 "sed -i s/LimitNOFILE=.*/LimitNOFILE=1024/ /etc/systemd/system/etcd.service && systemctl daemon-reload"
 run_expect 2 quorate drift -var release=3.2.32
 assert_contains "$OUT" "h1 on 10.77.0.11: unit-unchanged (warning)"
 assert_contains "$OUT" "h3 on 10.77.0.13: unit-reloaded"
-# shellcheck disable=SC2016 # a name that systemd tells in quotes
+# shellcheck disable=SC2016 # a name that systemd prints in quotes
 on_host h3 'cd /etc/systemd/system/etcd.service.d && mv x.conf /etc/x && ln -s /etc/x "a b\$.conf" && systemctl daemon-reload'
 run_expect 2 quorate drift -var release=3.2.32
 assert_contains "$OUT" "h3 on 10.77.0.13: unit-unchanged"

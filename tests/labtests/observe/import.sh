@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
-# import on real hosts, of clusters that somebody else installed: the spec that it writes
-# is one of which a plan has nothing to do, from one host or all, under any unit or one
-# of its own on each, plain or TLS, as root or by sudo. Nothing on the hosts is changed.
+# Imports clusters that quorate did not install, on lab hosts. The generated spec must plan no changes, whether it is
+# imported from one host or all, with a shared or per-host unit name, with or without TLS, and as root or through sudo.
+# Nothing on the hosts changes.
 # suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh
 . "$TESTS/specs/lib.sh"
 
-# imported NAME VERSION [IMPORT OPTION...] -- [OPTION...]: OPTIONs are of install-etcd.
+# imported NAME VERSION [IMPORT OPTION...] -- [OPTION...]: the OPTIONs go to install-etcd.
 imported() {
   local name=$1 version=$2 options=() host
   shift 2
@@ -27,7 +27,7 @@ imported() {
   run_expect 0 "${IN_NET[@]}" "$QUORATE" "-chdir=$WORK/$name" status -verbose
   for host in h1 h2 h3; do assert_contains "$OUT" "$(unit_of "$host"), active (running), enabled"; done
   run_expect 0 "${IN_NET[@]}" "$QUORATE" "-chdir=$WORK/$name" drift -json
-  assert_eq "$(json "$WORK/OUT" '[.drift.checks[] | select(.outcome != "holds") | .check] | unique | join(" ")')" "" "checks that were not made"
+  assert_eq "$(json "$WORK/OUT" '[.drift.checks[] | select(.outcome != "holds") | .check] | unique | join(" ")')" "" "checks that did not pass"
   each_lab_host units after
   each_lab_host same_units
   drifts "$name"
@@ -40,11 +40,11 @@ imported() {
 
 unit_of() { echo "${UNIT//HOST/$1}"; }
 
-# Units, binaries and what lies beside them; not the data, which grows.
+# Lists units, binaries and the files next to them, but not the data, which grows.
 units() { on_host "$2" "find /etc/systemd /usr/local /opt /srv -xdev -path $(printf %q "$DATA") -prune -o -printf '%p %y %m %u:%g %s %T@\n' | sort" >"$WORK/$2.$1"; }
-same_units() { diff "$WORK/$1.before" "$WORK/$1.after" || fail "$1 is not as it was"; }
+same_units() { diff "$WORK/$1.before" "$WORK/$1.after" || fail "$1 was modified"; }
 
-# A unit that is disabled, and one that was changed and not read again.
+# One unit is disabled, and another is changed without a reload.
 drifts() {
   on_host h2 systemctl disable "$(unit_of h2)" >/dev/null 2>&1
   on_host h3 "f=\$(systemctl show -P FragmentPath $(unit_of h3)) && echo '# changed' >>\"\$f\""
@@ -53,7 +53,7 @@ drifts() {
     "unit-enabled=h2 unit-reloaded=h3 unit-unchanged=h3" "findings"
 }
 
-# Whoever made it: where all members were stopped, apply starts them as they are.
+# If all members were stopped, apply starts them unchanged, even in an adopted cluster.
 started_again() {
   local host
   on_host h3 systemctl daemon-reload
@@ -64,32 +64,33 @@ started_again() {
   run_expect 0 "${IN_NET[@]}" "$QUORATE" "-chdir=$WORK/$1" status
 }
 
-# Who may not look into a folder does not say that nothing is in it; nor what a process has in an environment that nobody showed.
+# Without sudo, drift must not report files in an unreadable directory as missing, or guess at an unreadable
+# environment.
 without_sudo() {
   local spec=$WORK/$1/cluster.hcl
   on_host h1 "chmod 700 $(dirname "$BINARY")"
   sed '/become *= "sudo"/d' "$spec" >"$WORK/spec" && cp "$WORK/spec" "$spec"
   run_expect 2 "${IN_NET[@]}" "$QUORATE" "-chdir=$WORK/$1" drift -json
-  assert_eq "$(json "$WORK/OUT" '[.drift.findings[].check] | map(select(. == "binary-on-disk")) | length')" 0 "binaries said to be missing"
+  assert_eq "$(json "$WORK/OUT" '[.drift.findings[].check] | map(select(. == "binary-on-disk")) | length')" 0 "binaries reported as missing"
   assert_contains "$(json "$WORK/OUT" '.drift.checks[] | select(.check == "binary-on-disk" and .member == "h1") | tostring')" "may not look into"
   on_host h1 "chmod 755 $(dirname "$BINARY")"
-  # The key is needed to reach etcd, and only its owner may read it.
+  # Connecting to etcd needs the key, which only its owner can read.
   run_expect 1 "${IN_NET[@]}" "$QUORATE" import "-ssh-config=$LAB_DIR/ssh_config" -user=deploy -out=- 10.77.0.11
   assert_contains "$ERR" "import again with -sudo"
 }
 
-# An account that is not root cannot write to /usr/local/lib, which does not make it read-only.
+# A non-root account cannot write to /usr/local/lib, but that does not make it read-only.
 imported_without_root() {
   run_expect 2 "${IN_NET[@]}" "$QUORATE" import "-ssh-config=$LAB_DIR/ssh_config" -user=deploy -out=- 10.77.0.11
   assert_contains "$OUT" "This account is not root"
   assert_not_contains "$OUT" store_dir
 }
 
-# Every member is stopped, changed and started under the unit that is its own, and its host is locked by that name: who holds
-# one of these locks keeps everybody else from the whole cluster.
+# Each member is stopped, changed and started under its own unit, and its host is locked by that unit name. Holding one
+# of these locks blocks other runs from the whole cluster.
 upgraded() {
   local host lock
-  # One host was named; all of them say the same.
+  # The first import named one host. Naming all of them gives the same units.
   run_expect 0 "${IN_NET[@]}" "$QUORATE" import "-ssh-config=$LAB_DIR/ssh_config" -out=- 10.77.0.11 10.77.0.12 10.77.0.13
   for host in h1 h2 h3; do assert_contains "$OUT" "unit = \"$(unit_of "$host")\""; done
   lock=/run/quorate/$(unit_of h2).lock

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Restores on real hosts, members run by systemd: an adopted 3.1 with v2 and v3
-# keys by sudo, TLS, an account and a data directory of its own; an adopted 2.2; a
-# created 3.5 with one host that was replaced. Units, binaries and owners stay.
+# Restores systemd members on lab hosts: an adopted 3.1 cluster with v2 and v3 keys, using sudo, TLS, a dedicated
+# account and a custom data directory; an adopted 2.2 cluster; and a created 3.5 cluster with one replaced host. Units,
+# binaries and owners must not change.
 # suite: full
 # runs: first
 # shellcheck source=tests/lib.sh
@@ -25,7 +25,7 @@ backup_now() {
   BACKUP=$(jq -r 'select(.type == "backup") | .backup.id' "$WORK/OUT")
 }
 
-# restored VERSION: nothing is left to do, and of each host only the data changed.
+# restored VERSION: restores, and checks that no changes remain and that only the data changed on each host.
 restored() {
   local host
   run_expect 0 quorate restore -auto-approve -var "release=$1" "$BACKUP"
@@ -62,18 +62,18 @@ adopted() {
   lab_put "data/dir%201/key" overwritten
   restored "$version"
 
-  say "$name: killed while data is replaced"
+  say "$name: killed while the data is being replaced"
   lab_put after/2 x
   before=$(journal)
   "${IN_NET[@]}" "$QUORATE" -chdir="$SPEC" restore -auto-approve -var "release=$version" "$BACKUP" >"$WORK/killed" 2>&1 </dev/null &
   local run=$!
   on_exit end_process "$run"
-  wait_for 120 "the first host is replaced" replacing "$run" "$before"
+  wait_for 120 "the data on the first host is replaced" replacing "$run" "$before"
   kill -9 "$run" 2>/dev/null || true
   wait "$run" 2>/dev/null || true
   run_expect 1 quorate plan -var "release=$version"
   assert_contains "$OUT$ERR" "replacement-under-way"
-  # A host that comes up again in between starts its member by itself.
+  # A host that reboots in the meantime starts its member automatically.
   "$TESTS/lab/power" h3 off
   "$TESTS/lab/power" h3 on
   wait_for 60 "h3 is back" on_host h3 true

@@ -1,9 +1,7 @@
 #!/usr/bin/env bash
-# Going back on real hosts, on a cluster that somebody else installed (systemd, a
-# user with sudo, TLS, a data directory with a blank in its name): all members'
-# rollback points, over SSH. quorate is killed when the first member has its old
-# data again, and that host is powered off and on, so that systemd starts the
-# member by itself. rollback then finishes from the notes alone.
+# Rolls all members back to their rollback points over SSH, in an adopted cluster (systemd, a sudo user, TLS, and a
+# space in the data directory's name). Quorate is killed once the first member has its old data again, and that host is
+# power-cycled, so that systemd starts the member. The rollback must then finish from the marker files alone.
 # suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
@@ -31,7 +29,7 @@ apply 3.2.32
 run_expect 1 quorate rollback -auto-approve -var release=3.2.32
 assert_contains "$OUT" " rollback -var release=3.2.32 -points -to=3.1.20"
 
-say "killed when h1 has its old data again"
+say "killed once h1 has its old data again"
 in_background rollback -points -auto-approve -var release=3.2.32
 journal_reaches "$RUN" 1 "$(entry_of outcome replace-binary)"
 kill -9 "$RUN"
@@ -39,10 +37,10 @@ wait "$RUN" 2>/dev/null || true
 run_expect 1 quorate plan -var release=3.2.32
 assert_contains "$OUT$ERR" replacement-under-way
 
-say "h1 is powered off and on"
+say "h1 is power-cycled"
 "$TESTS/lab/power" h1 cycle
-# It finds no quorum, so it never says that it serves.
-wait_for 60 "systemd has started the member of h1" runs_something h1
+# Without a quorum, the member never reports that it is ready.
+wait_for 60 "systemd has started the member on h1" runs_something h1
 rm -rf "$SPEC/.quorate"
 run_expect 0 quorate rollback -auto-approve -var release=3.2.32
 note_done
@@ -52,7 +50,7 @@ each_lab_host is_well >"$WORK/health"
 each_lab_host no_note
 assert_eq "$(data_v2 "$(lab_endpoint h3)")" "$before" "v2 data"
 each_lab_host owner_and_mode >"$WORK/owners.after"
-diff "$WORK/owners.before" "$WORK/owners.after" || fail "owners or modes are not as they were"
+diff "$WORK/owners.before" "$WORK/owners.after" || fail "owners or modes have changed"
 nothing_left 3.1.20
 run_expect 0 quorate rollback -auto-approve -var release=3.2.32
 assert_contains "$OUT" "Nothing to roll back."

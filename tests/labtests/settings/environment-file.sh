@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
-# A value in a unit's environment file that 3.2 overlooks and 3.3 ends on: found before
-# anybody is stopped.
+# A value in a unit's environment file that 3.2 ignores but 3.3 exits on must be detected before any member is stopped.
 # suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
@@ -11,7 +10,7 @@
 start_lab 3
 lab_etcd 3.2.32 --config env
 file=$(on_host h1 systemctl show -P EnvironmentFiles etcd.service </dev/null | cut -d' ' -f1)
-# ETCD_OPTS is no option of etcd, which passes it over: units name it on their command line.
+# ETCD_OPTS is not an etcd option, so etcd ignores it. Units use it on their command line.
 on_host h1 "echo ETCD_OPTS=--foo >>$file && echo ETCD_MAX_WALS=abc >>$file && systemctl restart etcd.service" </dev/null
 use_lab_spec variables adopt 'soak = "0s"' 'verify = "hash"'
 run_expect 1 "${IN_NET[@]}" "$QUORATE" -chdir="$SPEC" apply -auto-approve -var release=3.3.27

@@ -1,9 +1,8 @@
 #!/usr/bin/env bash
-# Options that the new version does not accept, on hosts that somebody else set up: in
-# a unit over several lines and its environment file, in a unit that belongs to a
-# package, in etcd's config file. Refused, rewritten in place or by a drop-in, put back
-# by a rollback; nothing else of the files changes. Options that the spec declares are
-# set in the same places, and members restarted with them.
+# Options that the new version rejects, in an adopted cluster: in a multi-line unit and its environment file, in a
+# packaged unit, and in etcd's config file. They are refused, rewritten in place or by a drop-in, and restored by a
+# rollback, with no other change to the files. Options that the spec declares are set in the same places, and the
+# members restart with them.
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh
@@ -16,8 +15,8 @@ packaged=/usr/lib/systemd/system/etcd.service
 environment=/etc/default/etcd
 config=/etc/etcd.yml
 
-# Options of the old version: h1 in its unit (the command and a variable) and in an environment file, h2 in a unit below
-# /usr/lib (the command and a variable too), h3 in a config file.
+# Sets old-version options: on h1 in the unit (command and variable) and in an environment file, on h2 in a unit under
+# /usr/lib (command and variable), and on h3 in a config file.
 # shellcheck disable=SC2016 # the hosts expand these
 with_options() {
   on_host h1 "sed -i 's|^ExecStart=.*|EnvironmentFile=$environment\nEnvironment=ETCD_LOG_OUTPUT=stderr\n&\n  --debug=\"true\" \\\\|' $unit &&
@@ -36,32 +35,32 @@ with_options() {
   done
 }
 
-# Texts of all files that were touched, with mode and owner.
+# Prints every affected file, with its mode and owner.
 files() {
   on_host h1 "cat $unit $environment; stat -c '%a %U' $unit $environment"
   on_host h2 "cat $packaged; cat ${drop_in%/*}/* 2>&1"
   on_host h3 "cat $config; stat -c '%a %U' $config"
 }
-# What is started now, by systemd, and that it has read its units.
+# Prints whether systemd needs a reload, and the command line of the running member.
 started_with() { on_host "$1" "systemctl show -p NeedDaemonReload $UNIT; tr '\\0' '\\n' </proc/\$(systemctl show -p MainPID --value $UNIT)/cmdline"; }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.4.23 3.5.33
 start_lab 3
 lab_etcd 3.4.23 --config flags
-# A database that was never written would stop the rung to 3.5.
+# An empty database would block the upgrade to 3.5.
 "${IN_NET[@]}" curl -fsS -m 5 -o /dev/null http://10.77.0.11:2379/v3/kv/put -d '{"key": "YQ==", "value": "YQ=="}'
 with_options
 use_lab_spec settings adopt
 before=$(files)
 
-say "refused, with the change that would do"
+say "refused, with the suggested change"
 run_expect 1 quorate plan -var release=3.5.33
 for word in "--debug is set as an argument of h1" "--log-output is set as an argument of h2" "+++ $unit" "+++ $drop_in" \
   "+++ $environment" "+++ $variables_drop_in"; do
   assert_contains "$OUT$ERR" "$word"
 done
 
-say "rewritten, and back"
+say "rewritten, then rolled back"
 run_expect 0 quorate apply -auto-approve -var release=3.5.33 -var settings_policy=rewrite -var hold_before=no-return
 assert_contains "$OUT" "the spec sets hold_before"
 run_expect 0 quorate rollback -auto-approve -var release=3.5.33 -var settings_policy=rewrite

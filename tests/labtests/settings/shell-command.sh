@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
-# etcd as the package of RHEL 7 has it: a shell makes arguments of the variables that etcd reads by itself. From 3.4 on the
-# server exits on the two. Refused, with the change that would do; with settings = "rewrite" the arguments go, and the
-# option that keeps the v2 keys served is added to the environment file. systemctl and journalctl behave as in systemd 219.
+# etcd as packaged for RHEL 7, where a shell passes as arguments the variables that etcd also reads itself. From 3.4 on,
+# etcd exits if an option is set both ways. The upgrade is refused with a suggested change. With settings = "rewrite",
+# the arguments are removed and the option that keeps serving v2 keys is added to the environment file. systemctl and
+# journalctl behave like systemd 219.
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh
@@ -12,7 +13,7 @@ packaged=/usr/lib/systemd/system/etcd.service
 environment=/etc/default/etcd
 v2_key=http://10.77.0.11:2379/v2/keys/network
 
-# The unit of etcd-3.3.11-2.el7, with the environment file where the lab has it.
+# Installs the unit from etcd-3.3.11-2.el7, adjusted to the lab's environment file path.
 as_rhel_7_has_it() {
   local host
   # shellcheck disable=SC2016 # systemd and a shell on the host expand these
@@ -47,14 +48,14 @@ assert_contains "$OUT$ERR" data-at-next-start
 assert_contains "$OUT$ERR" /srv/moved
 on_host h1 "sed -i /moved/d $environment"
 
-say "refused, with the change that would do"
+say "refused, with the suggested change"
 run_expect 1 quorate plan -var release=3.4.23
-# shellcheck disable=SC2016 # as it stands in the unit
+# shellcheck disable=SC2016 # literal text from the unit
 for word in option-in-one-place "name is set both as an argument" "+++ $drop_in" '+ExecStart=/bin/bash -c "GOMAXPROCS=$(nproc) /usr/bin/etcd"'; do
   assert_contains "$OUT$ERR" "$word"
 done
 
-say "rewritten, and back"
+say "rewritten, then rolled back"
 run_expect 0 quorate apply -auto-approve -var release=3.4.23 -var settings_policy=rewrite -var hold_before=no-return
 run_expect 0 quorate rollback -auto-approve -var release=3.4.23 -var settings_policy=rewrite
 for host in h1 h2 h3; do assert_contains "$(arguments "$host")" "--name=$host"; done
@@ -62,11 +63,11 @@ assert_eq "$(files)" "$before" "the files after the rollback"
 
 say "rewritten"
 apply 3.4.23 -var settings_policy=rewrite
-for host in h1 h2 h3; do assert_eq "$(arguments "$host")" "/usr/bin/etcd " "what $host is started with"; done
+for host in h1 h2 h3; do assert_eq "$(arguments "$host")" "/usr/bin/etcd " "the command line on $host"; done
 assert_contains "$(on_host h1 cat "$environment")" ETCD_ENABLE_V2=true
 assert_contains "$("${IN_NET[@]}" curl -fsS -m 5 "$v2_key")" 10.9.0.0/16
 
-say "a member that exits at its start"
+say "a member that exits at startup"
 on_host h3 "echo ETCD_MAX_WALS=abc >>$environment && { systemctl restart etcd.service || true; } 2>/dev/null"
 has_failed() { [[ $(on_host h3 systemctl is-active etcd.service) == failed ]]; }
 wait_for 60 "systemd has given up on h3" has_failed

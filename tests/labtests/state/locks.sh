@@ -1,8 +1,7 @@
 #!/usr/bin/env bash
-# Locks on real hosts, by real sshd, from two state folders: the second apply is
-# refused and told who is at work; after kill -9 of the first one it works at once.
-# A controller that is suspended loses its locks within a minute or so, and sees
-# that before it touches anything again. Through sudo, and as root.
+# Host locks over a real sshd, from two state directories. A second apply is refused and names the holder, and works
+# immediately once the first is killed. A suspended controller loses its locks after about a minute, and notices that
+# before it changes anything else. Tested through sudo and as root.
 # suite: full
 # runs: first
 # shellcheck source=tests/lib.sh
@@ -37,14 +36,14 @@ killed() {
   use_two_specs "$@"
   begin 3.2.32
   assert_eq "$(locks | wc -l)" 3 "locks"
-  # The hosts do not see yet that it stands still.
+  # The hosts have not noticed yet that the controller is suspended.
   hold_at outcome stop
   from_other refused_by_lock
   kill -9 "$CONTROLLER"
   ended 137
   began=$(date +%s%N)
   from_other apply 3.2.32
-  echo "note: $1: a new apply began at once after kill -9, and was done after $((($(date +%s%N) - began) / 1000000)) ms"
+  echo "note: $1: a new apply started immediately after kill -9, and took $((($(date +%s%N) - began) / 1000000)) ms"
   no_locks || fail "locks left: $(locks)"
 }
 
@@ -53,7 +52,7 @@ suspended() {
   begin 3.2.32
   wait_in_run "a member is done and healthy" member_is_done
   kill -STOP "$CONTROLLER"
-  wait_for 120 "the hosts have given the locks away" no_locks
+  wait_for 120 "the hosts have released the locks" no_locks
   resume
   ended 1 "is lost"
   each_lab_host wait_for 30 "all are healthy" is_healthy

@@ -1,17 +1,15 @@
 #!/usr/bin/env bash
-# Both guides on real hosts with clusters that somebody else installed: flags,
-# environment file or config file; plain or TLS; as root, or a user with sudo.
-# The client that writes all the way loses nothing, plan is empty afterwards, and
-# of each host nothing changed but the binary, which keeps its owner and mode.
+# Runs the upgrades of both etcd guides on adopted clusters on lab hosts: configured by flags, environment file or
+# config file, with or without TLS, and as root or a sudo user. The writing client loses nothing, the plan is empty
+# afterward, and only the binary changes on each host, keeping its owner and mode.
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh
 . "$TESTS/specs/lib.sh"
 
-# What a host is, but for logs, data, quorate's own store and what systemd keeps
-# for itself: every path with type, mode, owner, size and time, folders without
-# the last two; and a digest of every file that is not of the base system.
+# Lists a host's files, except logs, data, quorate's store and systemd's own state: each path with its type, mode and
+# owner, plus size and time for non-directories, and a digest of every file outside the base system.
 # shellcheck disable=SC2016 # the host expands these
 picture='set -eu
 data=$1 binary=$2
@@ -23,13 +21,13 @@ find /etc /opt /srv /root /home /usr/local \( -path /usr/local/lib/quorate -o -p
   -o -type f ! -path "$binary" -exec sha256sum {} + | sort -k2'
 take_picture() {
   on_host "$2" sh -s -- "$(printf '%q ' "$DATA" "$BINARY")" <<<"$picture" >"$WORK/$2.$1"
-  [[ $(wc -l <"$WORK/$2.$1") -gt 5000 ]] || fail "the picture of $2 is too small"
+  [[ $(wc -l <"$WORK/$2.$1") -gt 5000 ]] || fail "the file listing of $2 is too short"
 }
 same_picture() {
-  diff "$WORK/$1.before" "$WORK/$1.after" >"$WORK/diff" || fail "$1 is not as it was: $(cat "$WORK/diff")"
+  diff "$WORK/$1.before" "$WORK/$1.after" >"$WORK/diff" || fail "$1 was modified: $(cat "$WORK/diff")"
 }
 
-# A mode and group that nobody would choose by chance.
+# An unusual group, so that a match cannot be accidental.
 odd_owner() { on_host "$1" "chown root:adm $(printf %q "$BINARY") && chmod 755 $(printf %q "$BINARY")"; }
 
 runs_version() {
@@ -39,17 +37,17 @@ runs_version() {
 # shellcheck disable=SC2153 # from etcd.env
 lab_endpoint() { tr , '\n' <<<"$ENDPOINTS" | sed -n "${1#h}p"; }
 
-# No line of a private key in what quorate keeps, or said.
+# Checks that no line of a private key appears in anything that quorate stored or printed.
 no_secret() {
   local key
   [[ -f $LAB_DIR/pki/client.key ]] || fail "the lab has no keys"
   for key in "$LAB_DIR"/pki/*.key "$LAB_DIR"/pki/h?/*.key; do
     sed '/-----/d' "$key" >"$WORK/secret"
-    if grep -raFl -f "$WORK/secret" "$SPEC/.quorate" "$WORK/OUT" "$WORK/ERR" "$WORK/said"; then fail "$key is in there"; fi
+    if grep -raFl -f "$WORK/secret" "$SPEC/.quorate" "$WORK/OUT" "$WORK/ERR" "$WORK/said"; then fail "$key was leaked"; fi
   done
 }
 
-# adopted NAME FROM TO KIND [LINE...] -- OPTION...: OPTIONs are of install-etcd.
+# adopted NAME FROM TO KIND [LINE...] -- OPTION...: the OPTIONs go to install-etcd.
 adopted() {
   local name=$1 from=$2 kind=$4 lines=()
   TO=$3
@@ -82,7 +80,7 @@ adopted() {
   each_lab_host forget "$DATA"
   echo "note: $name took $((SECONDS - began)) s"
 }
-# Two file systems: of the data, and around it.
+# Mounts two file systems: one for the data and one for its parent directory.
 own_disk() {
   on_host "$1" 'mkdir -p /mnt/small && mount -t tmpfs -o size=50m none /mnt/small &&
     mkdir /mnt/small/etcd && mount -t tmpfs -o size=700m none /mnt/small/etcd'
@@ -100,18 +98,18 @@ adopted env_tls_sudo 3.1.20 3.2.32 adopt-all "$deploy" "$sudo" "$host_client" 'u
 rest_only_in_full_suite
 adopted file_tls_root 3.1.20 3.2.32 adopt-all "pki = \"$LAB_DIR/pki\"" 'data_dir = "/srv/etcd data"' -- \
   --config file --tls --user etcd --data "/srv/etcd data"
-# Called like nothing that is known.
+# A binary whose name does not suggest etcd.
 adopted flags_tls_sudo 3.1.20 3.2.32 adopt-all "$deploy" "$sudo" -- --config flags --tls --binary /opt/kv/kvd
-# As CoreOS had it.
+# The CoreOS layout.
 adopted v2_flags_sudo 2.1.1 2.2.5 adopt-all "$deploy" "$sudo" 'unit = "etcd2.service"' -- \
   --config flags --unit etcd2.service --binary /usr/bin/etcd2 --data /var/lib/etcd2
 adopted v2_env_tls_root 2.1.1 2.2.5 adopt-all "$host_client" -- --config env --tls --user etcd --data "/srv/etcd data"
 
-say "data on a disk of its own: the copies go to the one around it"
+say "data on a dedicated disk, so copies go to the parent file system"
 each_lab_host own_disk
 lab_etcd 3.1.20 --data /mnt/small/etcd
 use_lab_spec own_disk adopt
 refused 3.2.32 disk-rollback-point "free on the file system of /mnt/small " "a copy of /mnt/small/etcd"
-# Without them it takes no more than the next start does.
+# Without rollback points, the upgrade needs only the space for the next start.
 sed -i 's/^  rollout {/  rollback_points { enabled = false }\n&/' "$SPEC/cluster.hcl"
 apply 3.2.32

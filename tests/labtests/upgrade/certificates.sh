@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Certificates with which a member would not come back, and names that are not
-# etcd's: refused before anything is touched, also by a saved plan.
+# Certificates that would stop a member from restarting, and labels that are not the etcd member names, are refused
+# before anything changes, also when applying a saved plan.
 # suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
@@ -27,45 +27,45 @@ for spoilt in "peer.crt" "peer.key" "ca.crt"; do
   mend h2
 done
 
-say "a folder that only root can enter"
+say "a directory that only root can enter"
 spoil h2 "chown root:root . && chmod 700 ."
 refused "$to" certificate-readable h2 "the account etcd"
 mend h2
 
-say "a certificate of another key"
+say "a certificate for a different key"
 spoil h3 "cp server.crt peer.crt"
 refused "$to" certificate-readable h3 "peer.crt" "does not fit its key"
 mend h3
 
-say "a peer certificate whose only name leads nowhere: 3.2 would not let h2 in"
+say "a peer certificate whose only name does not resolve, so 3.2 would reject h2"
 openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout "$WORK/peer.key" -subj /CN=h2 -out "$WORK/peer.csr" 2>"$WORK/openssl"
 openssl x509 -req -in "$WORK/peer.csr" -CA "$LAB_DIR/pki/ca.crt" -CAkey "$LAB_DIR/pki/ca.key" -CAcreateserial -days 2 \
   -extfile <(echo "subjectAltName=DNS:second.etcd.example") -out "$WORK/peer.crt" 2>"$WORK/openssl"
 spoil h2 true
 for file in peer.crt peer.key; do on_host h2 "cat >$pki/$file" <"$WORK/$file"; done
 refused "$to" peer-certificates-name-hosts "second.etcd.example" "h1 and h3 find 10.77.0.12" "under none of these"
-say "the others find it by their own hosts file"
+say "the peers resolve the name through /etc/hosts"
 for host in h1 h3; do on_host "$host" "cp -a /etc/hosts /etc/hosts.kept && echo 10.77.0.12 second.etcd.example >>/etc/hosts"; done
 run_expect 2 quorate plan -detailed-exitcode -var release=$to
 for host in h1 h3; do on_host "$host" "mv /etc/hosts.kept /etc/hosts"; done
 mend h2
 
-say "a saved plan, and other certificates since"
+say "certificates that changed after the plan was saved"
 run_expect 2 quorate plan -detailed-exitcode -var release=$to "-out=$WORK/saved"
 spoil h1 "cp server.crt peer.crt && cp server.key peer.key"
 run_expect 1 quorate apply "$WORK/saved"
 assert_contains "$OUT$ERR" "h1: certificates and keys was sha256"
 mend h1
 
-say "a label that is not the name that etcd knows"
+say "a label that is not the etcd member name"
 sed -i.kept 's/member "h2"/member "m2"/' "$SPEC"/*.hcl
 refused 3.1.20 member-named "m2" "is h2"
 for file in "$SPEC"/*.kept; do mv "$file" "${file%.kept}"; done
 
-assert_eq "$(each_lab_host unit_started)" "$started" "starts of etcd"
+assert_eq "$(each_lab_host unit_started)" "$started" "etcd start times"
 nothing_left 3.1.20
 
-say "a certificate for servers alone: h2 is asked with the one that it shows to its peers"
+say "a server-only certificate, so quorate connects to h2 with its peer certificate"
 openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout "$WORK/server.key" -subj /CN=h2 -out "$WORK/server.csr" 2>"$WORK/openssl"
 openssl x509 -req -in "$WORK/server.csr" -CA "$LAB_DIR/pki/ca.crt" -CAkey "$LAB_DIR/pki/ca.key" -CAcreateserial -days 2 \
   -extfile <(printf '%s\n' "subjectAltName=DNS:h2,IP:10.77.0.12,IP:127.0.0.1" "extendedKeyUsage=serverAuth") \

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
-# Members that listen on a name, which 3.1 does and 3.2 does not: refused before
-# anything is touched.
+# Members that listen on a host name, which 3.1 allows and 3.2 does not, are refused before anything changes.
 # suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
@@ -24,5 +23,5 @@ done
 use_lab_spec names adopt
 started=$(each_lab_host unit_started)
 refused 3.2.32 listen-urls-are-ips "http://h1:2379" "h2" "h3"
-assert_eq "$(each_lab_host unit_started)" "$started" "starts of etcd"
+assert_eq "$(each_lab_host unit_started)" "$started" "etcd start times"
 nothing_left 3.1.20

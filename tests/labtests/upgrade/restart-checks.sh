@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Members that run well, and would not come back from a restart: a config file that
-# names other data by now, files that their account may no longer use. All is found
-# while they run. And what 3.4 would turn off, for the file does not name it.
+# Healthy members that would not survive a restart, because the config file now names other data or their account has
+# lost access to a file. Both are detected while the members run. Also covers a feature that 3.4 would turn off because
+# the config file does not set it.
 # suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
@@ -31,7 +31,7 @@ not_permitted() {
   run_expect 1 quorate apply "$WORK/saved"
   assert_contains "$OUT$ERR" "h2: what its account may not use was nothing"
   on_host h2 "chmod 644 $config"
-  # By a group that only its unit gives it.
+  # Grant access through a group that only the unit adds.
   on_host h3 "groupadd ops && chgrp ops $BINARY && sed -i '/^User=/a SupplementaryGroups=ops' /etc/systemd/system/$UNIT &&
     systemctl daemon-reload"
 }

@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
-# From 2.1.1 to 3.5.33 by one apply over SSH, on real hosts that somebody else set up:
-# keys of the v2 API from the start, of v3 from the moment that 3.0 serves it. Clients
-# write all the way, and lose nothing.
+# Upgrades an adopted cluster on lab hosts from 2.1.1 to 3.5.33 in one apply over SSH. Clients write v2 keys from the
+# start and v3 keys as soon as 3.0 serves them, and lose nothing.
 # suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
@@ -12,7 +11,7 @@ serves_v3() { "${IN_NET[@]}" curl -fsS -m 2 "$URL/version" | jq -e '.etcdcluster
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 2.2.5 2.3.8 3.0.17 3.1.20 3.2.32 3.3.27 3.4.23 3.5.33
 start_lab 3
-# Few entries between two raft snapshots: few no-ops until the logs hold nothing of before 3.0.
+# A low snapshot count means fewer no-ops before the logs are free of pre-3.0 entries.
 lab_etcd 2.1.1 --set snapshot-count=20000
 # shellcheck disable=SC2153 # from etcd.env
 URL=${ENDPOINTS%%,*}

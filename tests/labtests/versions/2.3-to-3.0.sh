@@ -1,8 +1,7 @@
 #!/usr/bin/env bash
-# 2.3 -> 3.0 and back on real hosts, on a cluster that somebody else installed
-# (systemd, a user with sudo, TLS, a data directory with a blank in its name, a
-# wrapper on one host): two members leave and join again by rollback. Units,
-# owners and modes stay as they were.
+# Upgrades an adopted cluster on lab hosts from 2.3 to 3.0 and rolls back (systemd, a sudo user, TLS, a space in the
+# data directory's name, and a wrapper on one host). In the rollback, two members leave and rejoin. Units, owners and
+# modes must not change.
 # suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
@@ -21,9 +20,9 @@ all_back() {
   each_lab_host runs_version 2.3.8 >"$WORK/versions"
   each_lab_host is_well >"$WORK/health"
   each_lab_host unit_of >"$WORK/units.now"
-  diff "$WORK/units" "$WORK/units.now" || fail "units are not as they were"
+  diff "$WORK/units" "$WORK/units.now" || fail "units have changed"
   each_lab_host owner_and_mode >"$WORK/owners.now"
-  diff "$WORK/owners" "$WORK/owners.now" || fail "owners or modes are not as they were"
+  diff "$WORK/owners" "$WORK/owners.now" || fail "owners or modes have changed"
   assert_eq "$(data_v2 "$(lab_endpoint h3)")" "$before" "v2 data"
 }
 stopped() { jq -r 'select(.entry == "intent" and .effect.operation.type == "stop") | .effect.member' "$(journal)"; }
@@ -34,7 +33,7 @@ lab_etcd 2.3.8 --config flags --tls --user etcd --data "/srv/etcd data"
 # shellcheck disable=SC2016 # the host expands it
 on_host h1 "printf '#!/bin/sh\nETCD_DATA_DIR=\"%s\" exec %s \"\$@\"\n' '$DATA' '$BINARY' >/opt/run-etcd && chmod 755 /opt/run-etcd &&
   sed -i 's|^ExecStart=$BINARY|ExecStart=/opt/run-etcd|' '/etc/systemd/system/$UNIT' && systemctl daemon-reload && systemctl restart '$UNIT'"
-wait_for 30 "h1 is well" is_well h1
+wait_for 30 "h1 is healthy" is_well h1
 put_data_v2 "$(lab_endpoint h1)"
 before=$(data_v2 "$(lab_endpoint h2)")
 each_lab_host owner_and_mode >"$WORK/owners"
@@ -42,17 +41,17 @@ each_lab_host unit_of >"$WORK/units"
 use_lab_spec to30 adopt-all 'user = "deploy"' 'become = "sudo"' 'data_dir = "/srv/etcd data"' \
   'client = { ca = "/etc/etcd/pki/ca.crt", cert = "/etc/etcd/pki/client.crt", key = "/etc/etcd/pki/client.key" }'
 
-say "two up and back"
+say "upgrade two members, then roll back"
 run_expect 0 quorate apply -auto-approve -var release=3.0.17 -var hold_before=no-return
-assert_eq "$(stopped | wc -l)" 2 "members that were stopped"
+assert_eq "$(stopped | wc -l)" 2 "stopped members"
 run_expect 0 quorate rollback -auto-approve -var release=3.0.17
 note_done
 for host in $(stopped); do set_aside "$host"; done
 all_back
 nothing_left 2.3.8
-# From its next start on a member goes by its data.
+# From its next start on, a member takes its membership from its data.
 on_host h1 systemctl restart "$UNIT"
-wait_for 30 "h1 is well" is_well h1
+wait_for 30 "h1 is healthy" is_well h1
 all_back
 
 say "up"

@@ -1,14 +1,13 @@
 #!/usr/bin/env bash
-# The upper end of the ladder on real hosts over SSH, on a cluster that somebody else
-# installed with 3.4.23: up to 3.7.1, down to 3.5.33, and up again, each by one apply.
-# A client writes all the way, and loses nothing.
+# Covers the newest versions on lab hosts over SSH. An adopted 3.4.23 cluster is upgraded to 3.7.1, downgraded to 3.5.33
+# and upgraded again, each in one apply. A client writes throughout and loses nothing.
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh
 . "$TESTS/specs/lib.sh"
 
-# way VERSION RUNGS: by one apply, each rung a run of its own.
+# way VERSION RUNGS: reaches VERSION in one apply, with one run per rung.
 way() {
   local before
   say "$1"
@@ -20,9 +19,9 @@ way() {
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33 3.6.14 3.7.1
 start_lab 3
-# Few entries between two raft snapshots: few no-ops until the logs hold nothing of the v2 store.
+# A low snapshot count means fewer no-ops before the logs are free of v2 entries.
 lab_etcd 3.4.23 --set snapshot-count=2000
-# Each of these questions leaves an entry in the log that 3.6 does not read.
+# Each health request leaves a log entry that 3.6 cannot read.
 for _ in 1 2 3 4 5; do
   for url in ${ENDPOINTS//,/ }; do "${IN_NET[@]}" curl -fsS -m 2 -o /dev/null "$url/health"; done
 done

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Nobody serves: a creation that ended by a mistake in the spec goes on once that is mended; members on two patches are started as
-# they are. And an endpoint at which nobody listens is not taken for another one.
+# No member is serving. A creation that failed on a mistake in the spec resumes once that is fixed, and members on two
+# patch versions are started unchanged. Also, an endpoint with no listener is not confused with another one.
 # suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
@@ -8,14 +8,14 @@
 . "$TESTS/specs/lib.sh"
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.16 3.5.33
-say "a creation whose spec was wrong"
+say "a creation with a mistake in the spec"
 use_process_spec made 'soak = "0s"' 'verify = "hash"'
 run_expect 1 quorate apply -auto-approve -var release=3.5.33 -var 'settings={ cipher-suites = "AES" }'
 assert_contains "$(sed -n '/^Failed/,$p' "$WORK/OUT")" 'unexpected TLS cipher suite'
 apply 3.5.33
 at_version 3.5.33
 
-say "members on two patches, all down"
+say "members on two patch versions, all down"
 use_process_spec patches 'soak = "0s"' 'verify = "hash"'
 apply 3.5.16
 etcdctl3 put before yes >/dev/null
@@ -28,9 +28,9 @@ run_expect 0 quorate apply -auto-approve -var release=3.5.33
 assert_contains "$OUT" "all are started as they are"
 apply 3.5.33
 at_version 3.5.33
-assert_eq "$(etcdctl3 get before --print-value-only)" yes "the key of before"
+assert_eq "$(etcdctl3 get before --print-value-only)" yes "the key written earlier"
 
-say "an endpoint at which nobody listens"
+say "an endpoint with no listener"
 port=$("$TESTS/tools/free-ports" 1)
 run_expect 1 "$QUORATE" import "http://127.0.0.1:$port"
 assert_contains "$ERR" "no etcd there serves clients on port $port"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# A creation fails because of what the spec says: mended there, the next apply makes
-# the members anew, and asks them where they are now.
+# A creation fails on a mistake in the spec. Once that is fixed, the next apply recreates the members and contacts them
+# at their new addresses.
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh
@@ -15,7 +15,7 @@ assert_contains "$(cat "$SPEC"/*.hcl)" 192.0.2.7
 run_expect 1 quorate apply -auto-approve -var release=3.5.33
 assert_contains "$OUT" "ended with exit status 1"
 
-say "the right one"
+say "the correct address"
 sed -i 's|http://192.0.2.7:|http://127.0.0.1:|' "$SPEC"/*.hcl
 apply 3.5.33
-wait_for 10 "m1 answers" answers m1
+wait_for 10 "m1 responds" answers m1

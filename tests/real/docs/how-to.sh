@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The commands of the pages of docs/how-to, as they stand there, in the life of one cluster; all but `import`.
+# Runs the commands in docs/how-to verbatim over the life of one cluster, except `import`.
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh
@@ -11,7 +11,7 @@ run_expect 0 quorate fmt
 port=$("$TESTS/tools/free-ports" 1)
 BACKUP=
 
-# The answer "yes" is given by an option.
+# The wrapper answers the approval prompt with -auto-approve.
 mkdir "$WORK/bin"
 cat >"$WORK/bin/quorate" <<WRAPPER
 #!/usr/bin/env bash
@@ -20,22 +20,22 @@ exec "$QUORATE" "\$@"
 WRAPPER
 chmod +x "$WORK/bin/quorate"
 
-# commands PAGE: the lines that call quorate in its blocks of code, but for those in another language.
+# commands PAGE: prints the quorate commands in a page's shell code blocks.
 commands() {
   awk '/^ *```/ { fenced = !fenced; ours = /```(sh)?$/; next }
     fenced ? ours : /^    / { sub(/^ +/, ""); sub(/^\$ /, ""); if (/^quorate -?[a-z]/) print }' "$REPO/docs/how-to/$1.md"
 }
 
-# types PAGE STATUS COMMAND: beside the spec.
+# types PAGE STATUS COMMAND: checks that the page has COMMAND, and runs it in the spec's directory.
 types() {
   local page=$1 status=$2 command=$3
-  commands "$page" | grep -Fx -- "$command" >/dev/null || fail "docs/how-to/$page.md does not say: $command"
+  commands "$page" | grep -Fx -- "$command" >/dev/null || fail "docs/how-to/$page.md does not contain: $command"
   echo "$page: $command" >>"$WORK/typed"
   command=$(sed -E "s/\b(ID|BACKUP|[0-9]{8}T[0-9]{6}Z-[0-9a-f]{8})\b/$BACKUP/; s|/var/lib/node_exporter/textfile|$WORK|; s/:9799/:$port/" <<<"$command")
   run_expect "$status" env "PATH=$WORK/bin:$PATH" bash -c "cd '$SPEC' && $command"
 }
 
-# declare_that NAME VALUE: in the spec's variables.
+# declare_that NAME VALUE: sets a variable of the spec.
 declare_that() { sed -i -E "s/^($1 *=).*/\1 $2/" "$SPEC/test.auto.hclvars"; }
 
 types create 0 "quorate plan"
@@ -44,7 +44,8 @@ types adopt-over-ssh 0 "quorate validate"
 types adopt-over-ssh 0 "quorate plan"
 assert_contains "$OUT" "No changes."
 types air-gapped 0 "quorate plan"
-# Not typed here: it needs a host with such a user. labtests/observe/import.sh imports with the same options, from other addresses.
+# Not run here, because it needs a host with that user. labtests/observe/import.sh covers the same options with other
+# addresses.
 echo "adopt-over-ssh: quorate import -user=deploy -sudo 10.0.0.11" >>"$WORK/typed"
 
 types backups 0 "quorate backup"
@@ -53,7 +54,7 @@ types backups 0 "quorate restore ID"
 types restore 0 "quorate restore 20261121T095732Z-fc0332c1"
 types restore 0 "quorate restore -from-scratch BACKUP"
 
-# Held while versions are mixed, and back: at once, then by a plan.
+# Pause while versions are mixed, then roll back: first directly, then through a saved plan.
 declare_that release '"3.2.32"'
 declare_that hold_before '"no-return"'
 types resume 0 "quorate apply"
@@ -70,15 +71,15 @@ types drift 0 "quorate show -markdown pr.plan"
 assert_contains "$OUT" "3.1.20"
 types upgrade 0 "quorate plan -out=upgrade.plan"
 types upgrade 0 "quorate apply upgrade.plan"
-# Refused, as the page says: the cluster is another one by now.
+# Refused, as the page explains, because the cluster has changed since.
 types drift 1 "quorate apply pr.plan"
 
 types drift 0 "quorate drift"
 types drift 0 "quorate drift -markdown -junit=drift.xml >drift.md"
 types drift 0 "quorate drift -prometheus=/var/lib/node_exporter/textfile/quorate.prom"
 assert_file "$WORK/quorate.prom"
-# The service ends with 0 when it is told to, once it has looked.
-(wait_for 60 "the service has looked" curl -fsS "http://127.0.0.1:$port/healthz" && pkill -TERM -f "$QUORATE drift -every=15m") &
+# After its first check, the service exits with 0 on SIGTERM.
+(wait_for 60 "the service has run a check" curl -fsS "http://127.0.0.1:$port/healthz" && pkill -TERM -f "$QUORATE drift -every=15m") &
 types drift 0 "quorate drift -every=15m -listen=127.0.0.1:9799"
 types rewrite-settings 0 "quorate explain experimental-initial-corrupt-check"
 
@@ -86,6 +87,6 @@ for page in "$REPO"/docs/how-to/*.md; do
   page=$(basename "$page" .md)
   commands "$page" | sed "s/^/$page: /"
 done | sort -u >"$WORK/said"
-[[ $(wc -l <"$WORK/said") -gt 25 ]] || fail "the commands of the pages are not found"
+[[ $(wc -l <"$WORK/said") -gt 25 ]] || fail "too few commands were found in the pages"
 left=$(comm -23 "$WORK/said" <(sort -u "$WORK/typed"))
-[[ -z $left ]] || fail "commands of docs/how-to that nobody types here: $left"
+[[ -z $left ]] || fail "commands in docs/how-to that this test does not run: $left"

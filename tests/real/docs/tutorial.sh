@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# docs/tutorial/first-cluster.md as a person would go through it: its spec, and its
-# commands one after the other. Releases come from a folder, ports are free ones.
+# Follows docs/tutorial/first-cluster.md as a user would, with its spec and its commands in order. Releases come from a
+# local directory, and the ports are replaced by free ones.
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 
@@ -8,10 +8,10 @@ tutorial=$REPO/docs/tutorial/first-cluster.md
 mkdir "$WORK/first" "$WORK/releases" "$WORK/bin"
 "$TESTS/fixtures/release-dir" "$WORK/releases" 3.4.23 3.5.33
 
-# blocks LANGUAGE: what stands in the blocks of code of this language.
+# blocks LANGUAGE: prints the content of the code blocks in that language.
 blocks() { awk -v fence="\`\`\`$1" '$0 == fence { inside = 1; next } $0 == "```" { inside = 0 } inside' "$tutorial"; }
 
-# The answer "yes" is given by an option here; everything else is typed as it stands there.
+# The wrapper answers the approval prompt with -auto-approve. Everything else runs verbatim.
 cat >"$WORK/bin/quorate" <<WRAPPER
 #!/usr/bin/env bash
 if [[ \$* == apply ]]; then exec "$QUORATE" apply -auto-approve; fi
@@ -23,7 +23,7 @@ mapfile -t ports < <("$TESTS/tools/free-ports" 6)
 blocks hcl >"$WORK/first/cluster.hcl"
 number=0
 for port in 23791 23792 23793 23801 23802 23803; do
-  grep -q ":$port\"" "$WORK/first/cluster.hcl" || fail "the tutorial has another port than $port"
+  grep -q ":$port\"" "$WORK/first/cluster.hcl" || fail "the tutorial does not use port $port"
   sed -i "s/:$port\"/:${ports[number]}\"/" "$WORK/first/cluster.hcl"
   number=$((number + 1))
 done
@@ -36,7 +36,7 @@ end_members() {
     pid=$(head -n 1 "$member/pid" 2>/dev/null) || continue
     if [[ $(readlink "/proc/$pid/exe") == "$WORK"/first/* ]]; then
       kill -9 "$pid"
-      # Its runner still writes the exit status into the folder that is about to be removed.
+      # Wait for the supervisor to write the exit status before the directory is removed.
       wait_for 5 "the exit status of $member" test -s "$member/exit"
     fi
   done
@@ -44,7 +44,7 @@ end_members() {
 on_exit end_members
 
 blocks sh | sed "s/127.0.0.1:23791/127.0.0.1:${ports[0]}/" >"$WORK/typed"
-[[ $(grep -c '^quorate' "$WORK/typed") -gt 15 ]] || fail "the commands of the tutorial are not found"
+[[ $(grep -c '^quorate' "$WORK/typed") -gt 15 ]] || fail "too few commands were found in the tutorial"
 cd "$WORK/first"
 PATH=$WORK/bin:$PATH run_expect 0 bash -eu "$WORK/typed"
 said=$(tr -s ' \n' ' ' <<<"$OUT $ERR")

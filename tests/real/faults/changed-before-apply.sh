@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# What changes between a plan and its apply, between the question and its answer, and
-# between two runs: nothing is done on what is no longer so.
+# Changes between a plan and its apply, during the approval prompt, and between two runs. Quorate never acts on stale
+# facts.
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh
 . "$TESTS/specs/lib.sh"
 
-# stale WORDS CMD...: it is refused with these words, and nobody is stopped.
+# stale TEXT CMD...: checks that CMD is refused with TEXT and that no member is stopped.
 stale() {
   local words=$1 before
   shift
@@ -21,12 +21,12 @@ use_process_spec changed 'soak = "0s"' 'verify = "hash"' 'hold_before = "no-retu
 apply 3.1.20
 put_data_v3
 
-say "keys of the v2 API that came after the plan"
+say "v2 keys written after the plan"
 run_expect 0 quorate plan "-out=$WORK/plan" -var release=3.2.32
 put_data_v2 "$(endpoint m1)"
 stale "had none when the plan was made" quorate apply "$WORK/plan"
 
-say "what a member's next start would use"
+say "changed options for a member's next start"
 run_expect 0 quorate plan "-out=$WORK/plan" -var release=3.2.32
 env=$SPEC/members/m1/env
 cp "$env" "$WORK/env"
@@ -37,16 +37,16 @@ refused 3.2.32 data-at-next-start "wal-dir /proc/nope"
 cp "$WORK/env" "$env"
 
 if python3 -c 'import pty' 2>/dev/null; then
-  say "while somebody thinks about the answer"
+  say "a change during the approval prompt"
   export ON_ASKED="echo ETCD_SNAPSHOT_COUNT=77 >>'$env'"
   stale "what was approved is not what would be done now" \
     "$TESTS/tools/on-a-terminal" $'yes\n' "$QUORATE" "-chdir=$SPEC" apply -var release=3.2.32
   cp "$WORK/env" "$env"
 else
-  echo "note: no python3 with its pty module: nobody was asked"
+  echo "note: python3 with the pty module is missing, so the prompt was not tested"
 fi
 
-say "a binary that was kept"
+say "a saved binary that was replaced"
 run_expect 0 quorate apply -auto-approve -var release=3.2.32
 assert_contains "$OUT" "Paused after"
 kept=$SPEC/members/.quorate/3.1.20/etcd
@@ -60,7 +60,7 @@ echo "# what nobody has to set" >>"$env"
 run_expect 0 quorate rollback -auto-approve -var release=3.2.32
 nothing_left 3.1.20
 
-say "newer files in the place of those that run"
+say "newer binaries installed over the running ones"
 for member in m1 m2 m3; do
   cp "$("$TESTS/fixtures/get" 3.2.32)/etcd" "$SPEC/members/$member/new"
   mv "$SPEC/members/$member/new" "$SPEC/members/$member/etcd"

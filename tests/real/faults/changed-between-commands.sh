@@ -1,9 +1,8 @@
 #!/usr/bin/env bash
-# What happens between two commands: hosts start their members while a rollback is
-# cut off, and clients write; a saved way back is applied twice; the spec changes and
-# all members go down; a member is called otherwise when a backup is restored. Nothing
-# is lost unasked, and there is a way on from each. And a WAL directory of its own is in
-# the rollback points of plain processes as well.
+# Changes between two commands: hosts restart their members after an interrupted rollback and clients write; a saved
+# rollback plan is applied twice; the spec changes and all members go down; a member is renamed before a restore.
+# Nothing is lost without approval, and each case can be recovered. Also checks that rollback points of plain processes
+# include a separate WAL directory.
 # suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
@@ -20,28 +19,28 @@ apply 3.1.20
 put before >/dev/null
 apply 3.2.32
 
-say "the WAL directory is in the points"
-assert_eq "$(find "$SPEC"/members/m?/wal.quorate-* -name '*.wal' | wc -l)" 3 "log files in copies of WAL directories"
+say "the rollback points include the WAL directory"
+assert_eq "$(find "$SPEC"/members/m?/wal.quorate-* -name '*.wal' | wc -l)" 3 "WAL files in the copies of WAL directories"
 
-say "cut off before anything was replaced, and started again by the hosts"
+say "interrupted before anything was replaced, then restarted by the hosts"
 run_expect 0 quorate plan -rollback -points -to=3.1.20 -out="$WORK/back.plan" -var release=3.2.32
 killed_when_marked "${by_points[@]}"
 start_all
-wait_for 60 "clients write" put since
+wait_for 60 "a write succeeds" put since
 run_expect 1 quorate rollback -auto-approve -var release=3.2.32
 assert_contains "$OUT$ERR" "have taken in writes since"
 run_expect 0 quorate rollback -cancel -auto-approve -var release=3.2.32
 nothing_left 3.2.32
-has since || fail "what was written since the rollback was cut off is gone"
+has since || fail "a key written after the interruption is missing"
 
-say "cut off with the points in place"
+say "interrupted with the points in place"
 killed_at "$(entry_of outcome replace-binary)" 3 "${by_points[@]}"
-# All at once: one that has another history than its peers may never serve.
+# Start all at once, because a member whose history differs from its peers may never serve.
 start_all
-wait_for 60 "clients write" put later
+wait_for 60 "a write succeeds" put later
 run_expect 1 quorate rollback -auto-approve -var release=3.2.32
 assert_contains "$OUT$ERR" "served-meanwhile"
-# Another power cut: what was written is on the disks all the same.
+# After another power cut, the writes are still on disk.
 kill_all
 run_expect 1 quorate rollback -auto-approve -var release=3.2.32
 assert_contains "$OUT$ERR" "served-meanwhile"
@@ -49,22 +48,22 @@ run_expect 1 quorate rollback -cancel -auto-approve -var release=3.2.32
 run_expect 0 quorate rollback -points -auto-approve -var release=3.2.32
 assert_contains "$OUT" "that is lost"
 at_version 3.1.20
-has before || fail "what was written before the upgrade is gone"
+has before || fail "a key written before the upgrade is missing"
 
-say "a saved way back, once there are newer points"
+say "a saved rollback plan after newer points were taken"
 apply 3.2.32
 put newer >/dev/null
 run_expect 1 quorate apply "$WORK/back.plan"
 assert_contains "$OUT$ERR" "rollback point"
-has newer || fail "a saved plan has put back older points"
+has newer || fail "a saved plan restored older points"
 
-say "all down, and the spec has other settings by now"
+say "all members down, and the settings in the spec have changed"
 kill_all
 sed -i 's/^settings = .*/settings = { wal-dir = "wal", snapshot-count = "5000" }/' "$SPEC/test.auto.hclvars"
 run_expect 0 quorate apply -auto-approve -var release=3.2.32
 has newer || fail "the cluster was started without its data"
 
-say "a backup is restored, and a member is called otherwise: its ports are taken"
+say "a restore with a renamed member, whose ports are in use"
 run_expect 0 quorate backup -var release=3.2.32
 backup=$(find "$SPEC/.quorate/backups" -mindepth 1 -maxdepth 1 -name '2*' -printf '%f\n' | sort | tail -n 1)
 sed -i 's/"m3"/"other"/' "$SPEC"/*.hcl

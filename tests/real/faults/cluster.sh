@@ -1,10 +1,8 @@
 #!/usr/bin/env bash
-# The cluster changes while quorate upgrades it: an alarm, a member added, a peer
-# URL changed, the new process dying in its soak, another member dying while one
-# is down, a way back that is gone, a binary that somebody else replaced, a member that
-# somebody else starts on a release ahead. Each time the run halts where it should, and
-# apply finishes afterwards; the client that writes all the way loses nothing. A member that
-# hangs for a moment is waited for, and that is said at once.
+# The cluster changes during an upgrade: an alarm is raised, a member is added, a peer URL changes, the new process dies
+# in its soak, a second member dies while one is down, the saved binary disappears, a binary is replaced externally, or
+# a member is restarted on a later release. Each time the run stops where it should, a later apply finishes, and the
+# writing client loses nothing. A member that hangs briefly is waited for, and the wait is reported immediately.
 # suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
@@ -22,14 +20,14 @@ all_healthy() {
 }
 untouched() { assert_eq "$(running)" "$before" "processes after $1"; }
 
-# halted_untouched WHAT WORD...: the run ended without stopping anybody.
+# halted_untouched WHAT WORD...: checks that the run failed without stopping a member.
 halted_untouched() {
   ended 1 "${@:2}"
   assert_eq "$(stopped_members)" "" "members stopped after $1"
   untouched "$1"
 }
 
-# The quota is reached while binaries are laid ready.
+# The quota is reached while binaries are staged.
 an_alarm() {
   local revision
   before=$(running)
@@ -44,19 +42,19 @@ an_alarm() {
   revision=$(etcdctl3 endpoint status -w json | jq '[.[].Status.header.revision] | max')
   etcdctl3 compact "$revision" >/dev/null
   etcdctl3 defrag >/dev/null
-  wait_for 10 "the alarm is gone" disarmed
+  wait_for 10 "the alarm is cleared" disarmed
   wait_for 20 "all are healthy" all_healthy
 }
 has_alarm() { etcdctl3 alarm list | grep NOSPACE; }
 disarmed() { etcdctl3 alarm disarm && ! has_alarm; }
 
-# Somebody adds a member, or changes a peer URL, before the first stop.
+# A member is added, or a peer URL is changed, before the first stop.
 changed_list() {
   local added id port
   before=$(running)
   begin 3.2.32 -var gate_timeout=3s
   hold_at intent prepare
-  # etcd takes one only when all have been connected for a while.
+  # etcd adds a member only after all members have been connected for a while.
   wait_for 90 "a fourth member is registered; $(etcdctl3 member list)" registered
   resume
   added=$(etcdctl3 member list | sed -n 's|^\([0-9a-f]*\),.*http://127.0.0.1:9,.*|\1|p')
@@ -74,14 +72,14 @@ changed_list() {
 
 registered() { etcdctl3 member add m4 --peer-urls=http://127.0.0.1:9 2>>"$WORK/registering"; }
 
-# It serves, all is well, and then it dies.
+# The new process becomes healthy and then dies.
 dies_in_the_soak() {
   local member others
   before=$(running)
   begin 3.2.32 -var soak=1m
   wait_for 60 "a soak" grep -q "soak: " "$WORK/apply"
   member=$(in_hand)
-  runs_version "$member" 3.2.32 || fail "$member does not run 3.2.32 in its soak"
+  runs_version "$member" 3.2.32 || fail "$member is not running 3.2.32 in its soak"
   kill -9 "$(pid_of "$member")"
   ended 1 "reverted $member runs its old binary again"
   assert_eq "$(version_of "$member")" 3.1.20 "version of $member"
@@ -90,21 +88,21 @@ dies_in_the_soak() {
   nothing_left 3.1.20
 }
 
-# Ours is down, and another one dies: ours comes up, nothing else is touched.
+# Another member dies while the current one is down. The current one is started, and nothing else is touched.
 another_dies() {
   local ours other
   begin 3.2.32 -var gate_timeout=5s
   hold_when_down 1
   ours=$(in_hand)
-  is_down "$ours" || fail "$ours was started again before the controller was held"
-  # One that does not lead, so that the writer is not kept waiting for an election.
+  is_down "$ours" || fail "$ours was restarted before the controller was suspended"
+  # Pick a follower, so that the writer does not wait for an election.
   other=$(follower_but "$ours")
   end_by_hand "$other" KILL
   resume
-  wait_for 20 "$ours serves again" answers "$ours"
+  wait_for 20 "$ours is serving again" answers "$ours"
   ended 1 "$other does not answer"
   assert_eq "$(stopped_members)" "$ours" "members stopped"
-  assert_eq "$(put_back_members)" "" "members put back"
+  assert_eq "$(put_back_members)" "" "rolled-back members"
   is_down "$other" || fail "$other was started by the run that found it dead"
   DONE=$ours
   a_way_back_that_is_gone
@@ -118,8 +116,8 @@ follower_but() {
   done
 }
 
-# The new process dies, and so is the way back: the run says what is where, and
-# what a person can do. Here the next apply does it. Begins with one member down.
+# The new process dies and the saved binary is gone. The run reports the state and how to recover, which the next apply
+# then does. Starts with one member down.
 a_way_back_that_is_gone() {
   local ours others
   begin 3.2.32 -var soak=8s -var hold_before=no-return
@@ -132,12 +130,12 @@ a_way_back_that_is_gone() {
   resume
   ended 1 "the member could not be put back: $ours: " "$SPEC/members/.quorate/3.1.20/etcd" "by hand" " apply -var release=3.2.32"
   assert_eq "$(running | grep -v "/$ours/etcd")" "$others" "the other members' processes"
-  assert_eq "$(jq -r 'select(.entry == "run-ended") | .ending.rolled_back' "$JOURNAL")" null "member said to be put back"
+  assert_eq "$(jq -r 'select(.entry == "run-ended") | .ending.rolled_back' "$JOURNAL")" null "member reported as rolled back"
   SECOND=$ours
 }
 soaks_after_a_stop() { at outcome stop && tail -n 1 "$WORK/apply" | grep "soak: "; }
 
-# Somebody has put the new binary in place of the one that runs.
+# The new binary was installed externally over the running one.
 replaced_by_somebody() {
   local last
   last=$(printf '%s\n' m1 m2 m3 | grep -vx -e "$DONE" -e "$SECOND")
@@ -150,7 +148,7 @@ replaced_by_somebody() {
   for member in m1 m2 m3; do assert_eq "$(version_of "$member")" 3.2.32 "version of $member"; done
 }
 
-# Somebody starts the next member on a release that is two minors ahead.
+# The next member is restarted externally on a release two minor versions ahead.
 started_ahead() {
   local next pid
   begin 3.2.32
@@ -159,15 +157,15 @@ started_ahead() {
   end_by_hand "$next"
   cp --remove-destination "$("$TESTS/fixtures/get" 3.3.27)/etcd" "$SPEC/members/$next/etcd"
   start_by_hand "$next"
-  wait_for 20 "$next runs it" runs_version "$next" 3.3.27
+  wait_for 20 "$next is running 3.3.27" runs_version "$next" 3.3.27
   pid=$(pid_of "$next")
   resume
   ended 1 "$next runs 3.3.27 now, and the plan takes it from 3.1.20 to 3.2.32" "quorate plan"
   assert_eq "$(pid_of "$next")" "$pid" "process of $next"
-  assert_eq "$(put_back_members)" "" "members put back"
+  assert_eq "$(put_back_members)" "" "rolled-back members"
 }
 
-# The look that waits for its answer is told while it lasts.
+# An observation that is waiting for a hung member is reported while it waits.
 another_hangs() {
   local other
   begin 3.2.32
@@ -175,7 +173,7 @@ another_hangs() {
   other=$(pid_of "$(follower_but "$(in_hand)")")
   kill -STOP "$other"
   resume
-  wait_for 20 "a word on the wait" grep -qE "waiting 1 s .* for: the members' answers" "$WORK/apply"
+  wait_for 20 "the wait is reported" grep -qE "waiting 1 s .* for: the members' answers" "$WORK/apply"
   kill -CONT "$other"
   ended 0 "cluster test is at 3.2.32"
 }
@@ -183,21 +181,21 @@ another_hangs() {
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32
 use_process_spec changing 'settings = { quota-backend-bytes = "16000000" }' 'verify = "hash"' 'soak = "300ms"'
 apply 3.1.20
-say "an alarm in the middle"
+say "an alarm during the run"
 an_alarm
 start_writer changing "$(endpoints)"
-say "another member list in the middle"
+say "a member list change during the run"
 changed_list
 say "the new process dies in its soak"
 dies_in_the_soak
-say "another member dies while one is down, then the way back is gone"
+say "another member dies while one is down, then the saved binary is lost"
 another_dies
-say "a binary that somebody replaced"
+say "a binary that was replaced externally"
 replaced_by_somebody
 stop_writer changing
 use_process_spec ahead 'verify = "hash"'
 apply 3.1.20
-say "a member that somebody starts on a release ahead"
+say "a member restarted externally on a later release"
 started_ahead
 use_process_spec hanging 'verify = "hash"' 'soak = "300ms"'
 apply 3.1.20

@@ -1,8 +1,7 @@
 #!/usr/bin/env bash
-# SSH connections that are cut on the host's side: while a bad binary is put back,
-# and right after a stop. quorate connects again and brings the member up; its
-# lock went with the connection, so the run ends there, and apply goes on. A host
-# that stays away is given up in bounded time.
+# The host drops the SSH connections while a bad binary is being rolled back, and right after a stop. Quorate reconnects
+# and starts the member. The lock was lost with the connection, so the run ends there and the next apply continues. A
+# host that stays unreachable is given up after a timeout.
 # suite: full
 # runs: first
 # shellcheck source=tests/lib.sh
@@ -10,13 +9,14 @@
 # shellcheck source=tests/specs/lib.sh
 . "$TESTS/specs/lib.sh"
 
-# end_sessions: every connection of the sshd, which itself stays.
+# Kills every sshd session, but not the listener.
 end_sessions() {
   local pid
   for pid in $(ps -o pid= --ppid "$(cat "$WORK/sshd/pid")"); do kill -9 "$pid" 2>/dev/null || true; done
 }
 
-# begin EFFECT ARG...: apply in the background, until the first such effect (stop, copy-data-dir, put-back) is announced.
+# begin EFFECT ARG...: runs apply in the background, and returns at the first intent of EFFECT (stop, copy-data-dir or
+# put-back).
 begin() {
   in_background apply -auto-approve "${@:2}"
   journal_reaches "$RUN" 1 "$(entry_of intent "$1")"
@@ -31,7 +31,7 @@ apply 3.1.20
 put_data_v3
 start_writer lost "$(endpoints)"
 
-say "cut while a member is put back"
+say "disconnected while a member is rolled back"
 bad_release "$WORK/bad" EVERYWHERE=0 HANGS=0
 begin put-back -var release=3.2.32 -var "releases=$WORK/bad"
 end_sessions
@@ -41,18 +41,18 @@ for member in m1 m2 m3; do
   assert_contains "$(curl -fsS -m 2 "$(endpoint "$member")/version")" '"etcdserver":"3.1.20"'
 done
 
-say "cut right after a stop"
+say "disconnected right after a stop"
 begin stop -var release=3.2.32
 end_sessions
 run_ended 1
 assert_contains "$(cat "$WORK/run")" "lock on"
 assert_contains "$(cat "$WORK/run")" " apply -var release=3.2.32"
-assert_eq "$(jq -c 'select(.entry == "lock-lost")' "$(journal)" | wc -l)" 1 "entries of a lost lock"
+assert_eq "$(jq -c 'select(.entry == "lock-lost")' "$(journal)" | wc -l)" 1 "lock-lost entries"
 for member in m1 m2 m3; do
   assert_contains "$(curl -fsS -m 2 "$(endpoint "$member")/health")" true
 done
 
-say "a host that stays away while a member is down"
+say "a host stays unreachable while a member is down"
 begin copy-data-dir -var release=3.2.32
 "$TESTS/sshd/stop" "$WORK/sshd"
 run_ended 1

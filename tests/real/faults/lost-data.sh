@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Data that is gone while all members are down, as of disks that were not mounted:
-# no new, empty cluster takes the place of the old one, whoever has seen it serve.
-# And members of two versions that are all down: started, and told what goes on.
+# Data disappears while all members are down, as with unmounted disks. A new, empty cluster never replaces the old one,
+# whichever record shows that it has served. Also, members on two versions that are all down are started, and the output
+# gives the next step.
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh
@@ -20,36 +20,36 @@ written=$(data_v3)
 stop_all
 run_expect 0 quorate plan "-out=$WORK/start.plan" -var release=3.1.20
 
-say "the data of one, and a plan that was saved before"
+say "one member's data is missing, with a plan saved earlier"
 set_aside m1
 run_expect 1 quorate apply "$WORK/start.plan"
 assert_contains "$ERR" "m1: data in it was yes, is no"
 assert_eq "$(running)" "" "processes"
 
-say "the data of all members"
+say "all members' data is missing"
 set_aside m2 m3
 run_expect 1 quorate apply "$WORK/start.plan"
 refused 3.1.20 created-once "tell that this cluster has served"
-# Also where nothing is left of that but a run that cannot be read.
+# Also when the only remaining evidence is an unreadable journal.
 cp "$(journal)" "$WORK/journal"
 sed -i '3s/.*/}{/' "$(journal)"
 rm "$SPEC/.quorate/runs/served-test"
 refused 3.1.20 created-once "cannot be read may tell that this cluster has served"
 cp "$WORK/journal" "$(journal)"
 
-say "the data of two, and a creation of which nobody has seen the end"
+say "two members' data is missing, and the creation's outcome is unknown"
 bring_back m3
-# As the journal is where quorate was killed when it had told the members to start.
+# Truncate the journal as if quorate was killed right after starting the members.
 run=$(journal)
 sed -i '/"entry":"outcome".*"effect":"start-together"/,$d' "$run"
 refused 3.1.20 member-found "while others have data"
 
-say "all of it is there again"
+say "all data is back"
 bring_back m1 m2
 apply 3.1.20
 assert_eq "$(data_v3)" "$written" "data"
 
-say "a newer binary in the place of each, put there by somebody else"
+say "every binary was replaced externally by a newer one"
 stop_all
 release=$("$TESTS/fixtures/get" 3.2.32)
 for member in m1 m2 m3; do
@@ -59,7 +59,7 @@ done
 refused 3.2.32 binary-of-the-data "has the data of a cluster at 3.1"
 for member in m1 m2 m3; do mv "$WORK/etcd-$member" "$members/$member/etcd"; done
 
-say "no log"
+say "no WAL"
 for member in m1 m2 m3; do
   mv "$members/$member/data/member/wal" "$WORK/wal-$member"
   mkdir "$members/$member/data/member/wal"
@@ -70,13 +70,13 @@ for member in m1 m2 m3; do
   mv "$WORK/wal-$member" "$members/$member/data/member/wal"
 done
 
-say "an option of a recovery"
+say "a disaster recovery flag"
 cp "$members/m1/args" "$WORK/args"
 echo --force-new-cluster >>"$members/m1/args"
 refused 3.1.20 no-forced-cluster "take force-new-cluster out of its configuration"
 cp "$WORK/args" "$members/m1/args"
 
-say "neither data nor a state"
+say "no data and no state directory"
 set_aside m1 m2 m3
 mv "$SPEC/.quorate" "$WORK/state"
 refused 3.1.20 created-once "tells that they never served"

@@ -1,8 +1,7 @@
 #!/usr/bin/env bash
-# The rooms' own tests that need real etcd: the client of 2.1 to 3.8, backups under
-# a writing client, looks at real clusters, members of the process runtime, and
-# whether each binary knows the options, answers the calls, and refuses the newer data, that modules/etcd
-# says it does.
+# Runs the Rust tests that need real etcd: the client against 2.1 to 3.8, backups under a writing client, observations
+# of real clusters, and members of the process runtime. They also check that each binary accepts the options, serves the
+# calls and rejects the newer data that modules/etcd lists.
 # suite: full
 set -euo pipefail
 # shellcheck source=tests/lib.sh

@@ -1,11 +1,10 @@
 #!/usr/bin/env bash
-# The writer, which judges all other tests, is itself to be trusted: it loses
-# nothing when a member dies, through both APIs, and it sees a loss where there
-# is one.
+# Tests the writer, which the other tests rely on. It must report no loss when a member dies, with either API, and must
+# detect a real loss.
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 
-# A member is killed and comes back while the client writes.
+# A member is killed and restarted while the client writes.
 survives_a_killed_member() {
   local version=$1 api=$2 writer=w${1//./}$2 cluster=$WORK/c${1//./}$2
   start_cluster "c${1//./}$2" "$version"
@@ -20,12 +19,12 @@ survives_a_killed_member() {
   assert_eq "$(json "$WORK/$writer/verdict" .lost)" 0 lost
   assert_eq "$(json "$WORK/$writer/verdict" .stale)" 0 stale
   assert_eq "$(json "$WORK/$writer/verdict" .api)" "${3:-$api}" api
-  [[ $(json "$WORK/$writer/verdict" .acknowledged) -gt 20 ]] || fail "hardly any writes"
-  [[ $(json "$WORK/$writer/verdict" .errors) -gt 0 ]] || fail "two members went away, and no request failed"
+  [[ $(json "$WORK/$writer/verdict" .acknowledged) -gt 20 ]] || fail "too few writes"
+  [[ $(json "$WORK/$writer/verdict" .errors) -gt 0 ]] || fail "two members went down, but no request failed"
   "$TESTS/cluster/stop" "$cluster"
 }
 
-# The cluster is stopped and comes back empty, as after a botched restore.
+# The cluster is stopped and restarts empty, as after a botched restore.
 sees_a_wiped_cluster() {
   local version=$1 name=wiped${1//./} member
   local cluster=$WORK/$name
@@ -36,11 +35,11 @@ sees_a_wiped_cluster() {
   for member in m1 m2 m3; do "$TESTS/cluster/member" "$cluster" "$member" start; done
   for member in m1 m2 m3; do "$TESTS/cluster/member" "$cluster" "$member" await 30; done
   stop_writer "w$name" 1
-  [[ $(json "$WORK/w$name/verdict" .lost) -gt 0 ]] || fail "the data is gone, and the writer did not see it"
+  [[ $(json "$WORK/w$name/verdict" .lost) -gt 0 ]] || fail "the writer did not detect the data loss"
   "$TESTS/cluster/stop" "$cluster"
 }
 
-# A cluster that never answers proves nothing, and that is no success.
+# A cluster that never responds makes the result inconclusive, not a success.
 refuses_to_judge_without_a_cluster() {
   local port
   port=$("$TESTS/tools/free-ports" 1)

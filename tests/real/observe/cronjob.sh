@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# The command line of the example CronJob is valid, and quorate reads a spec the way the kubelet mounts a ConfigMap:
-# as symbolic links in a read-only folder.
+# Checks that the example CronJob's command line is valid, and that quorate reads a spec that is mounted as the kubelet
+# mounts a ConfigMap: as symbolic links in a read-only directory.
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 
@@ -9,7 +9,7 @@ CRONJOB=$REPO/examples/drift/cronjob.yaml
 command_line() {
   local words dir=$WORK/spec
   mapfile -t words < <(sed -n 's/^ *command: //p' "$CRONJOB" | jq -r '.[]')
-  assert_eq "${words[0]:-}" quorate "the program of the container"
+  assert_eq "${words[0]:-}" quorate "the container's program"
   mkdir -p "$dir/..2026_01_02"
   sed 's/10\.0\.0\./127.0.0./' "$REPO/examples/drift/cluster.hcl" >"$dir/..2026_01_02/cluster.hcl"
   echo "quorate {
@@ -22,7 +22,7 @@ command_line() {
   cd "$dir"
   run_expect 1 env "HOME=$WORK" "$QUORATE" "${words[@]:1}"
   assert_contains "$ERR" "no host of cluster prod can be looked at"
-  assert_eq "$(ls "$dir")" cluster.hcl "what is in the folder of the spec"
+  assert_eq "$(ls "$dir")" cluster.hcl "contents of the spec directory"
   run_expect 1 env "HOME=$WORK" "$QUORATE" "${words[@]:1}" -no-colour
   assert_not_contains "$ERR" "can be looked at"
 }

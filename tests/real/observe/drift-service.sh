@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
-# drift as a service: looks on its schedule, serves metrics, health and a page, tells
-# a webhook and an Alertmanager of what changed and of nothing else, goes on when the
-# spec is broken for a while, and ends cleanly. Prometheus' own tools: prometheus.sh.
+# Drift as a service: it checks on schedule, serves metrics, health and a page, notifies a webhook and an Alertmanager
+# only of changes, survives a temporarily broken spec, and exits cleanly. prometheus.sh tests it with the real
+# Prometheus tools.
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh
 . "$TESTS/specs/lib.sh"
 
-# Keeps each request as a line of JSON: path, body. As strict as Alertmanager's API:
-# what it would refuse is answered with 400.
+# Records each request as a JSON line with its path and body. Returns 400 for anything that Alertmanager's API would
+# reject.
 cat >"$WORK/receiver.py" <<'PY'
 import datetime, http.server, json, re, sys
 
@@ -54,8 +54,8 @@ hooks() { { grep -F '"/hook' "$WORK/told" || true; } | wc -l; }
 looks() { metric quorate_drift_looks_total; }
 metric_is() { [[ $(metric "$1") == "$2" ]]; }
 looks_after() { (($(looks) > $1)); }
-# hooks_tell FILTER: how many notices of the webhook it holds for. A member that ends or starts may be
-# seen half way: there may be a notice more, of that.
+# hooks_tell FILTER: counts the webhook notifications that match FILTER. A member may be observed halfway through a stop
+# or start, which causes an extra notification.
 hooks_tell() { jq -s "map(select(.path | startswith(\"/hook\")) | .body | select($1)) | length" "$WORK/told"; }
 hook_tells() { [[ $(hooks_tell "$1") == 1 ]]; }
 
@@ -69,7 +69,7 @@ watched() {
   "$QUORATE" "-chdir=$SPEC" drift -every=1s "-listen=127.0.0.1:$PORT" -var release=3.2.32 "-prometheus=$WORK/drift.prom" >"$WORK/log" 2>&1 </dev/null &
   WATCH=$!
   on_exit end_process "$WATCH"
-  wait_for 20 "the first look" metric_is 'quorate_drift_up{cluster="test"}' 1
+  wait_for 20 "the first check" metric_is 'quorate_drift_up{cluster="test"}' 1
 }
 
 serves() {
@@ -78,53 +78,53 @@ serves() {
   assert_eq "$(metric 'quorate_drift_findings{cluster="test",severity="critical"}')" 0 "findings"
   assert_eq "$(curl -s -o /dev/null -w '%{http_code}' "http://127.0.0.1:$PORT/etc/passwd")" 404 "another path"
   assert_eq "$(curl -s -o /dev/null -w '%{http_code}' -X POST "http://127.0.0.1:$PORT/")" 405 "another method"
-  # Who sends nothing keeps nobody else from being served.
+  # Idle connections must not block other clients.
   local i
   for i in 1 2 3 4 5 6; do
     (exec 3<>"/dev/tcp/127.0.0.1/$PORT" && exec sleep 20) >/dev/null 2>&1 &
     on_exit end_process $!
   done
-  assert_eq "$(get /healthz)" ok "health beside silent connections"
-  assert_eq "$(hooks)" 0 "notices while nothing changed"
+  assert_eq "$(get /healthz)" ok "health with idle connections open"
+  assert_eq "$(hooks)" 0 "notifications without a change"
 }
 
 tells() {
-  # Not the leader: an election would be a change of its own.
+  # Use a follower, because an election would be an additional change.
   run_expect 0 quorate status -json -var release=3.2.32
   FOLLOWER=$(json "$WORK/OUT" '[.status.members[] | select(.role == "follower")][0].name')
   end_by_hand "$FOLLOWER"
-  wait_for 20 "the member that is down is seen" metric_is 'quorate_drift_finding{cluster="test",check="member-running",severity="critical",member="'"$FOLLOWER"'"}' 1
+  wait_for 20 "the stopped member is detected" metric_is 'quorate_drift_finding{cluster="test",check="member-running",severity="critical",member="'"$FOLLOWER"'"}' 1
   local down="any(.check == \"member-running\" and .member == \"$FOLLOWER\")" now told
-  wait_for 40 "the webhook is told" hook_tells ".appeared | $down"
+  wait_for 40 "the webhook is notified" hook_tells ".appeared | $down"
   assert_contains "$(get /)" "<td>member-running</td>"
   now=$(looks)
-  wait_for 20 "a look more" looks_after "$now"
+  wait_for 20 "another check" looks_after "$now"
   now=$(looks) told=$(hooks)
-  wait_for 20 "two more looks" looks_after $((now + 1))
-  assert_eq "$(hooks)" "$told" "notices while nothing changed again"
+  wait_for 20 "two more checks" looks_after $((now + 1))
+  assert_eq "$(hooks)" "$told" "notifications without a further change"
   start_by_hand "$FOLLOWER"
-  wait_for 30 "it is seen that it is back" metric_is 'quorate_drift_findings{cluster="test",severity="critical"}' 0
-  wait_for 40 "the webhook is told of it" hook_tells ".gone | $down"
-  wait_for 40 "the Alertmanager is told of the end" over
+  wait_for 30 "the restarted member is detected" metric_is 'quorate_drift_findings{cluster="test",severity="critical"}' 0
+  wait_for 40 "the webhook is notified of the recovery" hook_tells ".gone | $down"
+  wait_for 40 "the alert is resolved in Alertmanager" over
   assert_eq "$(jq -r 'select(.path | startswith("/am")) | .body[].labels.alertname' "$WORK/told" | sort -u)" QuorateDrift "alerts"
 }
 over() { jq -es --arg now "$(date -u -d '+5 sec' +%FT%T)" 'map(select(.path | startswith("/am"))) | last | .body[0].endsAt < $now' "$WORK/told"; }
 
-# Looks that fail are told of once; the service goes on, and so does what it serves.
+# Failing checks are notified once, and the service keeps running and serving.
 goes_on() {
   mv "$SPEC/cluster.hcl" "$WORK/aside"
   echo 'cluster "test" {' >"$SPEC/cluster.hcl"
-  wait_for 20 "a look fails" metric_is 'quorate_drift_up{cluster="test"}' 0
-  wait_for 20 "the file of metrics says so" grep -qxF 'quorate_drift_up{cluster="test"} 0' "$WORK/drift.prom"
+  wait_for 20 "a check fails" metric_is 'quorate_drift_up{cluster="test"}' 0
+  wait_for 20 "the metrics file shows the failure" grep -qxF 'quorate_drift_up{cluster="test"} 0' "$WORK/drift.prom"
   assert_eq "$(get /healthz)" ok "health of the service"
   assert_contains "$(get /)" "cannot be looked at"
-  wait_for 40 "the webhook is told" hook_tells '.sight == "lost"'
+  wait_for 40 "the webhook is notified" hook_tells '.sight == "lost"'
   mv "$WORK/aside" "$SPEC/cluster.hcl"
-  wait_for 20 "looks succeed again" metric_is 'quorate_drift_up{cluster="test"}' 1
-  wait_for 40 "the webhook is told again" hook_tells '.sight == "back"'
+  wait_for 20 "checks succeed again" metric_is 'quorate_drift_up{cluster="test"}' 1
+  wait_for 40 "the webhook is notified again" hook_tells '.sight == "back"'
 }
 
-# What lies in examples/drift: units that systemd takes, rules and a dashboard that ask for metrics that there are.
+# Checks examples/drift: systemd accepts the units, and the rules and the dashboard use only existing metrics.
 examples() {
   local dir=$REPO/examples/drift file name
   mkdir "$WORK/units"
@@ -134,30 +134,30 @@ examples() {
   if command -v systemd-analyze >/dev/null; then
     systemd-analyze verify "$WORK"/units/* >"$WORK/verified" 2>&1 || fail "units: $(cat "$WORK/verified")"
     [[ ! -s $WORK/verified ]] || fail "units: $(cat "$WORK/verified")"
-    # It does see what is wrong.
+    # Check that systemd-analyze does detect an error.
     sed 's/^ExecStart=/ExecStrat=/' "$WORK/units/quorate-watch.service" >"$WORK/quorate-broken.service"
     systemd-analyze verify "$WORK/quorate-broken.service" >"$WORK/verified" 2>&1 || true
     assert_contains "$(cat "$WORK/verified")" ExecStrat
   fi
-  jq -e '.panels | length > 5 and all(.targets | length > 0)' "$dir/dashboard.json" >/dev/null || fail "the dashboard"
+  jq -e '.panels | length > 5 and all(.targets | length > 0)' "$dir/dashboard.json" >/dev/null || fail "the dashboard is incomplete"
   local names
   mapfile -t names < <(grep -ohE 'quorate_[a-z_]+' "$dir/alerts.yaml" "$dir/dashboard.json" | sort -u)
-  [[ ${#names[@]} -gt 5 ]] || fail "metrics of the examples: ${names[*]}"
+  [[ ${#names[@]} -gt 5 ]] || fail "too few metrics in the examples: ${names[*]}"
   for name in "${names[@]}"; do
-    grep -qF "| \`$name\` |" "$REPO/docs/reference/commands.md" || fail "no metric $name is documented"
-    [[ $name == quorate_certificate_* ]] || get /metrics | grep -qE "^# TYPE $name gauge" || fail "no metric $name"
+    grep -qF "| \`$name\` |" "$REPO/docs/reference/commands.md" || fail "the metric $name is not documented"
+    [[ $name == quorate_certificate_* ]] || get /metrics | grep -qE "^# TYPE $name gauge" || fail "the metric $name is not exported"
   done
 }
 
 ends() {
   local status=0 rss
   rss=$(awk '/VmRSS/ { print $2 }' "/proc/$WATCH/status")
-  echo "note: the service has $((rss / 1024)) MB after $(looks) looks"
-  assert_at_most "$rss" 300000 "KB of the service"
+  echo "note: the service uses $((rss / 1024)) MB after $(looks) checks"
+  assert_at_most "$rss" 300000 "the service's memory in KB"
   kill -TERM "$WATCH"
   wait "$WATCH" || status=$?
   assert_eq "$status" 0 "exit code after SIGTERM"
-  ! get /healthz 2>/dev/null || fail "it still serves"
+  ! get /healthz 2>/dev/null || fail "the service is still serving"
   assert_contains "$(cat "$WORK/log")" "$FOLLOWER on this machine: member-running"
   [[ ! -s $WORK/receiver ]] || fail "refused: $(cat "$WORK/receiver")"
   jq -c 'select(.path | startswith("/hook")) | .body' "$WORK/told" >"$WORK/hooks"
@@ -175,6 +175,6 @@ for part in watched serves tells goes_on examples ends; do
   "$part"
 done
 command -v systemd-analyze >/dev/null || {
-  why="all but the units of examples/drift is checked: no systemd-analyze here (apt-get install systemd)"
+  why="the units in examples/drift were not checked: systemd-analyze is missing (apt-get install systemd)"
   if command -v apt-get >/dev/null; then skip_for_now "$why"; else skip "$why"; fi
 }

@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
-# drift on real members: none where there is none; and each thing that somebody
-# changed by hand is found, with what is declared and what is there. Reports for
-# CI and for Prometheus. Nothing on the hosts is changed by a look.
+# Drift on real members. An unchanged cluster has no findings, and each manual change is reported with the declared and
+# the actual value. Also covers the reports for CI and Prometheus. A check changes nothing on the hosts.
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh
@@ -12,7 +11,7 @@ drift() { run_expect "$1" quorate drift -var "release=$RELEASE" "${@:2}"; }
 
 hosts() { find "$SPEC/members" \( -name data -o -name log \) -prune -o -printf '%p %y %m %s %T@ %l\n' | sort; }
 
-# found CHECK...: exactly these, each once, sorted. What was seen is in $WORK/OUT.
+# found CHECK...: checks for exactly these findings, in sorted order. The output stays in $WORK/OUT.
 found() {
   drift 2 -json
   assert_eq "$(json "$WORK/OUT" '[.drift.findings[] | .check + (if .member then "=" + .member else "" end)] | sort | join(" ")')" "$*" "findings"
@@ -26,10 +25,10 @@ none() {
   assert_contains "$OUT" "Cluster test: no drift. It is as declared, at 3.2.32."
   drift 0 -json
   assert_eq "$(json "$WORK/OUT" '[.type, .format, .count] | @csv')" '"drift",1,0' "drift -json"
-  # All of them could be made: also the one that needs the release, which is in the cache.
-  assert_eq "$(json "$WORK/OUT" '[.drift.checks[] | select(.outcome != "holds")] | length')" 0 "checks that do not hold"
+  # Every check could run, including the one that needs the release, which is cached.
+  assert_eq "$(json "$WORK/OUT" '[.drift.checks[] | select(.outcome != "holds")] | length')" 0 "checks that did not pass"
   assert_at_most 60 "$(json "$WORK/OUT" '.drift.checks | length')" "checks"
-  assert_eq "$(hosts)" "$before" "what lies on the hosts"
+  assert_eq "$(hosts)" "$before" "files on the hosts"
 }
 
 binaries() {
@@ -39,7 +38,7 @@ binaries() {
   found binary-on-disk=m2
   assert_contains "$(of binary-on-disk found)" "the file is 3.1.20, sha256"
   assert_contains "$(of binary-on-disk declared)" "is what the process runs (3.2.32, sha256"
-  # Of the right version, and not what was released.
+  # The right version, but not the released binary.
   cp "$WORK/right" "$SPEC/members/m2/etcd.new"
   printf x >>"$SPEC/members/m2/etcd.new"
   mv "$SPEC/members/m2/etcd.new" "$SPEC/members/m2/etcd"
@@ -52,7 +51,7 @@ binaries() {
 versions() {
   RELEASE=3.3.27
   found version-as-declared=m1 version-as-declared=m2 version-as-declared=m3
-  assert_eq "$(of version-as-declared declared) $(of version-as-declared found)" "3.3.27 3.2.32" "side by side"
+  assert_eq "$(of version-as-declared declared) $(of version-as-declared found)" "3.3.27 3.2.32" "declared and found"
   drift 2
   assert_contains "$OUT" "declared 3.3.27 found 3.2.32"
   RELEASE=3.2.32
@@ -74,16 +73,16 @@ settings() {
   drift 0
 }
 
-# What no spec declares is as it was when somebody approved of it last.
+# Options that the spec does not declare are compared with the last approved baseline.
 by_hand() {
   end_by_hand m1
   echo --snapshot-count=99999 >>"$SPEC/members/m1/args"
   start_by_hand m1
-  wait_for 30 "m1 answers" answers m1
-  wait_for 30 "nothing but that is drift" found_alone options-unchanged=m1
+  wait_for 30 "m1 responds" answers m1
+  wait_for 30 "this is the only finding" found_alone options-unchanged=m1
   found options-unchanged=m1
   assert_contains "$(of options-unchanged declared)" "snapshot-count is not set, as on 20"
-  assert_eq "$(of options-unchanged found)" 'snapshot-count = "99999"' "what is found"
+  assert_eq "$(of options-unchanged found)" 'snapshot-count = "99999"' "the found value"
   run_expect 0 quorate apply -auto-approve -var release=3.2.32
   assert_contains "$OUT" "what m1 was started with is another than when it was last approved of"
   drift 0
@@ -93,8 +92,8 @@ found_alone() { quorate drift -json -var release=3.2.32 >"$WORK/OUT" || [[ $(jso
 member_added() { etcdctl3 member add m4 --peer-urls=http://127.0.0.1:1 >"$WORK/added"; }
 members() {
   local id
-  # etcd takes none before its members have been connected for 5 seconds.
-  wait_for 60 "etcd takes a member" member_added
+  # etcd adds a member only after all members have been connected for 5 seconds.
+  wait_for 60 "etcd accepts a new member" member_added
   id=$(sed -n 's/^Member *\([0-9a-f]*\) added.*/\1/p' "$WORK/added")
   found member-started
   assert_contains "$(of member-started found)" "$id"
@@ -105,11 +104,11 @@ members() {
   assert_eq "$(of member-running severity)" critical "severity"
   reports
   start_by_hand m3
-  wait_for 30 "m3 answers" answers m3
+  wait_for 30 "m3 responds" answers m3
   wait_for 30 "no drift" quorate drift -var release=3.2.32
 }
 
-# While m3 is down.
+# Runs while m3 is down.
 reports() {
   drift 2 -markdown "-junit=$WORK/drift.xml" "-prometheus=$WORK/drift.prom"
   assert_contains "$OUT" "| critical | m3 on this machine | member-running |"
@@ -122,8 +121,8 @@ assert failed == [('test.m3', 'member-running')], failed
 assert int(suite.get('tests')) == len(cases) and suite.get('failures') == '1', suite.attrib
 assert len(suite.findall('.//skipped')) == int(suite.get('skipped')) > 5, suite.attrib
 PY
-  assert_eq "$(stat -c %a "$WORK/drift.prom")" 644 "mode of the metrics"
-  # Of a spec that does not hold, both say so: else they would go on with what was.
+  assert_eq "$(stat -c %a "$WORK/drift.prom")" 644 "mode of the metrics file"
+  # Both reports record an invalid spec. Otherwise they would keep showing the previous result.
   run_expect 1 quorate drift -var nosuch=1 "-junit=$WORK/broken.xml" "-prometheus=$WORK/broken.prom"
   assert_contains "$(cat "$WORK/broken.prom")" 'quorate_drift_up{cluster="test"} 0'
   assert_contains "$(cat "$WORK/broken.xml")" 'errors="1"'
@@ -151,13 +150,13 @@ backups_and_certificates() {
   assert_contains "$ERR" "is not an age"
 }
 
-# On another machine, with a state of its own: it sees the lock on the hosts.
+# A controller with a separate state directory detects the run through the host locks.
 sees_a_run() {
   "$QUORATE" -chdir="$WORK/elsewhere" drift -json -var release=3.2.32 >"$WORK/OUT"
   [[ $(json "$WORK/OUT" .drift.under_way) == 20* ]]
 }
 
-# A run that was held leaves the cluster between two versions.
+# A paused run leaves the cluster between two versions.
 held() {
   local run
   use_process_spec held 'hold_before = "no-return"' 'verify = "hash"'
@@ -167,11 +166,11 @@ held() {
   sed -i "s|dir = \"members\"|dir = \"$SPEC/members\"|" "$WORK/elsewhere/cluster.hcl"
   quorate apply -auto-approve -var release=3.2.32 >"$WORK/apply" 2>&1 &
   run=$!
-  wait_for 60 "somebody else sees the run" sees_a_run
+  wait_for 60 "another controller detects the run" sees_a_run
   wait "$run" || fail "apply: $(cat "$WORK/apply")"
-  ! sees_a_run || fail "a run is seen that has ended"
+  ! sees_a_run || fail "a finished run is still reported as in progress"
   drift 2 -json
-  assert_eq "$(json "$WORK/OUT" '[.drift.findings[].check] | unique | join(" ")')" "one-version run-finished version-as-declared" "findings of a held run"
+  assert_eq "$(json "$WORK/OUT" '[.drift.findings[].check] | unique | join(" ")')" "one-version run-finished version-as-declared" "findings of a paused run"
   assert_contains "$(of run-finished found)" "was held before the point of no return"
   run_expect 0 quorate apply -auto-approve -var release=3.2.32
   drift 0

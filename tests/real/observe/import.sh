@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# import writes the first spec of a cluster that is there, and a plan of it has nothing
-# to do: plain processes here, on this machine and by ssh; systemd units by ssh
-# in tests/labtests/observe/import.sh. It writes over nothing, and says why there is none.
+# `import` writes the first spec of an existing cluster, and that spec plans no changes. This covers plain processes,
+# locally and over SSH, and tests/labtests/observe/import.sh covers systemd units. Import never overwrites a file, and
+# explains why when it cannot write a spec.
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh
@@ -17,7 +17,7 @@ imported() {
   run_expect 0 import "-process=$SPEC/members" -name=prod
   assert_contains "$OUT" "Wrote cluster.hcl: cluster prod, 3 members at 3.2.32: m1, m2 and m3."
   assert_contains "$OUT" "there is nothing to do"
-  assert_eq "$(hosts)" "$before" "what lies on the hosts"
+  assert_eq "$(hosts)" "$before" "files on the hosts"
   cat "$WORK/new/cluster.hcl"
   run_expect 0 "$QUORATE" "-chdir=$WORK/new" validate
   run_expect 0 "$QUORATE" "-chdir=$WORK/new" fmt -check
@@ -26,17 +26,17 @@ imported() {
   run_expect 0 "$QUORATE" "-chdir=$WORK/new" drift
   run_expect 0 "$QUORATE" "-chdir=$WORK/new" status -json
   assert_eq "$(json "$WORK/OUT" '[.status.members[].name] | join(" ")')" "m1 m2 m3" members
-  # What all members are started with is declared, and held against what they run with.
+  # Options that all members share are declared in the spec, and compared with the running ones.
   echo --snapshot-count=5000 | tee -a "$SPEC"/members/m?/args >/dev/null
   for member in m1 m2 m3; do
     end_by_hand "$member"
     start_by_hand "$member"
-    wait_for 30 "$member answers" answers "$member"
+    wait_for 30 "$member responds" answers "$member"
   done
-  # Beside the first one it would declare the same members once more.
+  # A second spec in the same directory would declare the same members twice.
   run_expect 1 import "-process=$SPEC/members" -out=second.hcl
   assert_contains "$ERR" "would not hold with it"
-  [[ ! -e $WORK/new/second.hcl ]] || fail "it was written"
+  [[ ! -e $WORK/new/second.hcl ]] || fail "the second spec was written"
   run_expect 0 "$QUORATE" "-chdir=$WORK/new" validate
   mkdir "$WORK/new/more"
   run_expect 0 import "-process=$SPEC/members" -out=more/second.hcl -json
@@ -44,17 +44,17 @@ imported() {
   grep -qE '^    snapshot-count += "5000"$' "$WORK/new/more/second.hcl" || fail "settings: $(cat "$WORK/new/more/second.hcl")"
 }
 
-# The same members on a host that is reached by ssh: from one name, or each by its own.
+# The same members over SSH, with one host name for all or one for each member.
 by_ssh() {
   local found=()
-  # Who sees the processes of other tests has to say which are meant.
+  # A user who can see the processes of other tests has to select the members.
   [[ $(id -u) == 0 ]] || found=("-process=$SPEC/members")
   start_sshd ssh box other
   mkdir "$WORK/by-ssh"
   by_ssh_is_clean "${found[@]}" box
-  assert_eq "$(grep -c 'host = "box"' "$WORK/by-ssh/cluster.hcl")" 3 "members that are reached as box"
+  assert_eq "$(grep -c 'host = "box"' "$WORK/by-ssh/cluster.hcl")" 3 "members with host box"
   by_ssh_is_clean "-process=$SPEC/members" m1=box m3=other
-  assert_eq "$(grep -c 'host = "other"' "$WORK/by-ssh/cluster.hcl")" 1 "members that are reached as other"
+  assert_eq "$(grep -c 'host = "other"' "$WORK/by-ssh/cluster.hcl")" 1 "members with host other"
   run_expect 1 import -process=members "-ssh-config=$WORK/ssh/ssh_config" -out=third.hcl box
   assert_contains "$ERR" "the whole path is needed"
   run_expect 1 import "-process=$SPEC" "-ssh-config=$WORK/ssh/ssh_config" -out=third.hcl box
@@ -89,7 +89,7 @@ refuses() {
   start_by_hand m2
 }
 
-# Members have options that 3.6 has dropped. Raising the version and allowing rewrites is enough.
+# The members have options that 3.6 removed. Raising the version and allowing rewrites is enough.
 upgraded() {
   local member spec=$WORK/upgraded/cluster.hcl
   "$TESTS/cluster/stop" "$SPEC"
@@ -99,7 +99,7 @@ upgraded() {
     end_by_hand "$member"
     printf '%s\n' --enable-v2=true --proxy-failure-wait=1000 --discovery-fallback=proxy >>"$SPEC/members/$member/args"
     start_by_hand "$member"
-    wait_for 30 "$member answers" answers "$member"
+    wait_for 30 "$member responds" answers "$member"
   done
   etcdctl3 put kept yes >/dev/null
   run_expect 0 import "-process=$SPEC/members" "-out=$spec" "-release=file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz"

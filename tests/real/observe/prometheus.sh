@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
-# What quorate says to Prometheus and to an Alertmanager, told to those themselves:
-# promtool reads the metrics and tries the rules of examples/drift, and an
-# Alertmanager takes the alerts of `drift -every`, tells people, and ends them.
+# Tests the Prometheus and Alertmanager integration with the real tools. promtool checks the metrics and the rules in
+# examples/drift, and an Alertmanager receives the alerts of `drift -every`, forwards them and resolves them.
 # suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
@@ -16,7 +15,7 @@ TOOLS=$("$TESTS/fixtures/prometheus-tools" 2>"$WORK/why") || {
 }
 promtool() { "$TOOLS/promtool" "$@" >"$WORK/promtool" 2>&1; }
 
-# The test of the rules holds, and does not where one of them is another.
+# The rule tests pass, and fail for each mutation of a rule.
 rules() {
   local dir=$WORK/rules change
   say "$("$TOOLS/promtool" --version 2>&1 | sed -n 1p)"
@@ -25,12 +24,12 @@ rules() {
   mkdir -p "$dir/examples/drift" "$dir/tests/specs"
   cp "$TESTS/specs/alerts-test.yaml" "$dir/tests/specs/"
   cp "$REPO/examples/drift/alerts.yaml" "$dir/examples/drift/"
-  promtool test rules "$dir/tests/specs/alerts-test.yaml" || fail "unchanged, in another folder: $(cat "$WORK/promtool")"
+  promtool test rules "$dir/tests/specs/alerts-test.yaml" || fail "unchanged rules in another directory: $(cat "$WORK/promtool")"
   while read -r change; do
     sed "$change" "$REPO/examples/drift/alerts.yaml" >"$dir/examples/drift/alerts.yaml"
-    ! cmp -s "$REPO/examples/drift/alerts.yaml" "$dir/examples/drift/alerts.yaml" || fail "this changes no rule: $change"
-    promtool check rules "$dir/examples/drift/alerts.yaml" || fail "no rules any more: $change: $(cat "$WORK/promtool")"
-    ! promtool test rules "$dir/tests/specs/alerts-test.yaml" || fail "nobody sees that a rule is another: $change"
+    ! cmp -s "$REPO/examples/drift/alerts.yaml" "$dir/examples/drift/alerts.yaml" || fail "the mutation changes no rule: $change"
+    promtool check rules "$dir/examples/drift/alerts.yaml" || fail "the mutation makes the rules invalid: $change: $(cat "$WORK/promtool")"
+    ! promtool test rules "$dir/tests/specs/alerts-test.yaml" || fail "the tests do not detect the mutation: $change"
   done <<'CHANGES'
 s/quorate_drift_up == 0/quorate_drift_up <= 1/
 s/quorate_drift_up == 0/quorate_drift_up < 0/
@@ -67,11 +66,11 @@ s/\[1d\]/[1h]/
 CHANGES
 }
 
-# well_formed FILE: metrics as Prometheus wants them, no series twice.
+# well_formed FILE: checks that the metrics are valid and have no duplicate series.
 well_formed() {
   grep -q '^quorate_drift_up{' "$1" || fail "no metrics: $(cat "$1")"
   promtool check metrics <"$1" || fail "metrics: $(cat "$WORK/promtool" "$1")"
-  assert_eq "$(sed '/^#/d; s/ [^ ]*$//' "$1" | sort | uniq -d)" "" "series that are there twice in $1"
+  assert_eq "$(sed '/^#/d; s/ [^ ]*$//' "$1" | sort | uniq -d)" "" "duplicate series in $1"
 }
 
 metrics() {
@@ -79,16 +78,16 @@ metrics() {
   drift 0 "-prometheus=$WORK/drift.prom"
   grep -q '^quorate_backup_newest_seconds' "$WORK/drift.prom" || fail "no backup: $(cat "$WORK/drift.prom")"
   well_formed "$WORK/drift.prom"
-  # Those of a cluster with certificates are in a snapshot, the first page of two.
+  # Take the metrics of a cluster with certificates from the first of the two pages in a snapshot.
   sed -n '/^# HELP quorate_/,/^$/p; /^quorate_certificate/q' \
     "$REPO/src/view/snapshots/quorate__view__drift_tests__drift_for_other_readers.snap" >"$WORK/snapshot.prom"
   grep -q '^quorate_certificate' "$WORK/snapshot.prom" || fail "no certificate: $(cat "$WORK/snapshot.prom")"
   well_formed "$WORK/snapshot.prom"
-  # It does refuse what is none.
+  # Check that promtool does reject invalid metrics.
   sed 's/cluster="test"}/cluster=test}/' "$WORK/drift.prom" >"$WORK/broken.prom"
-  ! promtool check metrics <"$WORK/broken.prom" || fail "promtool takes labels without quotes"
+  ! promtool check metrics <"$WORK/broken.prom" || fail "promtool accepts unquoted labels"
   sed '/^# HELP quorate_drift_up /d' "$WORK/drift.prom" >"$WORK/broken.prom"
-  ! promtool check metrics <"$WORK/broken.prom" || fail "promtool takes a metric without help"
+  ! promtool check metrics <"$WORK/broken.prom" || fail "promtool accepts a metric without HELP"
 }
 
 drift() { run_expect "$1" quorate drift -var release=3.2.32 "${@:2}"; }
@@ -98,16 +97,16 @@ looks() { served | sed -n 's/^quorate_drift_looks_total //p'; }
 looks_reach() { (($(looks) >= $1)); }
 
 alerts() { curl -fsS -m 5 "http://127.0.0.1:$ALERTMANAGER/api/v2/alerts"; }
-# alert_tells FILTER, none: of those that hold.
+# alert_tells FILTER: succeeds if an active alert matches FILTER.
 alert_tells() { alerts | jq -e "any(.[]; .status.state == \"active\" and ($1))"; }
 no_alerts() { [[ $(alerts) == "[]" ]]; }
 DOWN='.labels.check == "member-running"'
 BLIND='.labels.alertname == "QuorateLookFailed"'
-# people_heard STATUS FILTER: how many times the Alertmanager has told people of such an alert.
+# people_heard STATUS FILTER: counts the Alertmanager's notifications for matching alerts.
 people_heard() { jq -s "map(.alerts[] | select(.status == \"$1\" and ($2))) | length" "$WORK/heard"; }
 people_hear() { (($(people_heard "$1" "$2") > 0)); }
 
-# To whom the Alertmanager tells what it is told: each message a line of JSON.
+# The Alertmanager's receiver, which records each notification as a JSON line.
 cat >"$WORK/people.py" <<'PY'
 import http.server, sys
 
@@ -129,10 +128,10 @@ start_alertmanager() {
     "--web.listen-address=127.0.0.1:$ALERTMANAGER" --cluster.listen-address= >>"$WORK/alertmanager.log" 2>&1 </dev/null &
   MANAGER=$!
   on_exit end_process "$MANAGER"
-  wait_for 30 "the Alertmanager serves" alerts
+  wait_for 30 "the Alertmanager is serving" alerts
 }
 
-# An Alertmanager, whom it tells, and the service that tells it.
+# Starts an Alertmanager, its receiver, and the drift service.
 watched() {
   local ports
   mapfile -t ports < <("$TESTS/tools/free-ports" 3)
@@ -148,17 +147,17 @@ YAML
   sed -i "s|^  backup {|  drift {\n    alertmanager = \"http://127.0.0.1:$ALERTMANAGER\"\n  }\n\n  backup {|" "$SPEC/cluster.hcl"
   "$QUORATE" "-chdir=$SPEC" drift -every=1s "-listen=127.0.0.1:$SERVICE" -var release=3.2.32 >"$WORK/log" 2>&1 </dev/null &
   on_exit end_process $!
-  wait_for 30 "the first look" up_is 1
-  no_alerts || fail "alerts where there is no drift: $(alerts)"
+  wait_for 30 "the first check" up_is 1
+  no_alerts || fail "alerts without drift: $(alerts)"
 }
 
-# The alert is the finding, as `drift -json` has it. It is told to people once, however many looks find it.
+# The alert matches the finding in `drift -json`. The receiver is notified once, however many checks find it.
 tells() {
-  # Not the leader: an election would be a change of its own.
+  # Use a follower, because an election would be an additional change.
   run_expect 0 quorate status -json -var release=3.2.32
   FOLLOWER=$(json "$WORK/OUT" '[.status.members[] | select(.role == "follower")][0].name')
   end_by_hand "$FOLLOWER"
-  wait_for 40 "the Alertmanager tells of the member that is down" alert_tells "$DOWN"
+  wait_for 40 "the Alertmanager has an alert for the stopped member" alert_tells "$DOWN"
   drift 2 -json
   local of='select(.check == "member-running")' alert
   alert=$(alerts | jq "[.[] | select($DOWN)] | .[0]")
@@ -168,47 +167,48 @@ tells() {
     "$(jq -cS ".drift.findings[] | $of | {declared, found, todo}" "$WORK/OUT")" "annotations"
   assert_eq "$(jq -r .annotations.summary <<<"$alert")" "$FOLLOWER on this machine: member-running" "summary"
   SINCE=$(jq -r .startsAt <<<"$alert")
-  wait_for 40 "people are told" people_hear firing "$DOWN"
-  wait_for 40 "three looks more" looks_reach $(($(looks) + 3))
-  assert_eq "$(people_heard firing "$DOWN")" 1 "times that people were told"
+  wait_for 40 "the receiver is notified" people_hear firing "$DOWN"
+  wait_for 40 "three more checks" looks_reach $(($(looks) + 3))
+  assert_eq "$(people_heard firing "$DOWN")" 1 "number of notifications"
   served >"$WORK/served.prom"
   grep -q '^quorate_drift_finding{.*check="member-running"' "$WORK/served.prom" || fail "no finding: $(cat "$WORK/served.prom")"
   well_formed "$WORK/served.prom"
 }
 
-# It keeps alerts in memory only: what holds is there again after the next look, with its beginning.
+# The Alertmanager keeps alerts only in memory. After its restart, the next check resends the alert with its original
+# start time.
 tells_again() {
   kill "$MANAGER"
   wait "$MANAGER" || true
-  wait_for 40 "a notice does not get through" grep -F "the Alertmanager was not told" "$WORK/log"
+  wait_for 40 "a notification fails" grep -F "the Alertmanager was not told" "$WORK/log"
   start_alertmanager
-  wait_for 60 "the alert is there again" alert_tells "$DOWN"
-  assert_eq "$(alerts | jq -r "[.[] | select($DOWN)] | .[0].startsAt")" "$SINCE" "since when"
+  wait_for 60 "the alert is back" alert_tells "$DOWN"
+  assert_eq "$(alerts | jq -r "[.[] | select($DOWN)] | .[0].startsAt")" "$SINCE" "start time"
 }
 
-# Whoever cannot look says that, and ends nothing that was found before.
+# A failing check raises its own alert, and does not resolve earlier findings.
 blind() {
   mv "$SPEC/cluster.hcl" "$WORK/aside"
   echo 'cluster "test" {' >"$SPEC/cluster.hcl"
-  wait_for 40 "the Alertmanager tells that nobody can look" alert_tells "$BLIND"
+  wait_for 40 "the Alertmanager has an alert for the failing check" alert_tells "$BLIND"
   assert_eq "$(alerts | jq -c ".[] | select($BLIND) | .labels" | jq -cS .)" \
     '{"alertname":"QuorateLookFailed","cluster":"test","severity":"critical"}' "labels"
   alert_tells "$DOWN" >/dev/null || fail "the finding is gone: $(alerts)"
   served >"$WORK/blind.prom"
   well_formed "$WORK/blind.prom"
   mv "$WORK/aside" "$SPEC/cluster.hcl"
-  wait_for 40 "people are told that looks can be taken again" people_hear resolved "$BLIND"
+  wait_for 40 "the receiver is notified that checks succeed again" people_hear resolved "$BLIND"
   alert_tells "$DOWN" >/dev/null || fail "the finding is gone: $(alerts)"
 }
 
 ends() {
-  assert_eq "$(people_heard resolved "$DOWN")" 0 "times that people were told of an end"
+  assert_eq "$(people_heard resolved "$DOWN")" 0 "number of resolved notifications"
   start_by_hand "$FOLLOWER"
-  wait_for 60 "the Alertmanager has no alerts any more" no_alerts
-  wait_for 40 "people are told of the end" people_hear resolved "$DOWN"
+  wait_for 60 "the Alertmanager has no more alerts" no_alerts
+  wait_for 40 "the receiver is notified of the resolution" people_hear resolved "$DOWN"
   assert_eq "$(jq -rs 'map(.alerts[].labels | [.alertname, .cluster] | join(" ")) | unique | join(", ")' "$WORK/heard")" \
-    "QuorateDrift test, QuorateLookFailed test" "all that people were told of"
-  ! grep -F "the Alertmanager was not told: it answers" "$WORK/log" || fail "the Alertmanager refused something"
+    "QuorateDrift test, QuorateLookFailed test" "all notified alerts"
+  ! grep -F "the Alertmanager was not told: it answers" "$WORK/log" || fail "the Alertmanager rejected a request"
 }
 
 rules
@@ -217,7 +217,7 @@ use_process_spec prometheus 'verify = "hash"'
 apply 3.2.32
 say metrics
 metrics
-"$TOOLS/alertmanager" --version >"$WORK/why" 2>&1 || skip "all but the Alertmanager is checked: it does not start here: $(tail -n 1 "$WORK/why")"
+"$TOOLS/alertmanager" --version >"$WORK/why" 2>&1 || skip "the Alertmanager was not checked, because it does not start here: $(tail -n 1 "$WORK/why")"
 for part in watched tells tells_again blind ends; do
   say "$part"
   "$part"

@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
-# status tells a cluster as it is: well, with a member down, without quorum, in the
-# middle of an upgrade; in text and JSON, with the exit codes that are documented;
-# and changes nothing.
+# `status` reports a cluster that is healthy, has a member down, has no quorum, or is in the middle of an upgrade. It
+# prints text and JSON, uses the documented exit codes, and changes nothing.
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh
@@ -9,7 +8,7 @@
 
 status() { run_expect "$1" quorate status -var release=3.2.32 "${@:2}"; }
 
-# What lies on the hosts but for data and logs, which grow by themselves; and the lock of the state.
+# Lists the state lock and the files on the hosts, except data and logs, which grow on their own.
 hosts() { find "$SPEC/members" "$SPEC/.quorate/lock" \( -name data -o -name log \) -prune -o -printf '%p %y %m %s %T@ %l\n' | sort; }
 
 well() {
@@ -25,12 +24,12 @@ well() {
   status 0 -json
   took=$((($(date +%s%N) - began) / 1000000))
   echo "note: status of three local members: $took ms"
-  assert_at_most "$took" 5000 "milliseconds of status"
+  assert_at_most "$took" 5000 "status duration in ms"
   assert_eq "$(json "$WORK/OUT" '[.type, .format, .well, .status.quorum.may_fail, (.status.members | length)] | @csv')" '"status",1,true,1,3' "status -json"
   lead=$(json "$WORK/OUT" .status.leader)
-  assert_eq "$(json "$WORK/OUT" '[.status.members[] | select(.role == "leader") | .name] | join(" ")')" "$lead" "who leads"
+  assert_eq "$(json "$WORK/OUT" '[.status.members[] | select(.role == "leader") | .name] | join(" ")')" "$lead" "leader"
   assert_eq "$(json "$WORK/OUT" '[.status.members[] | select(.version == "3.2.32" and .pid > 0 and .raft_index > 0 and .db_size > 0)] | length')" 3 "members"
-  assert_eq "$(hosts)" "$before" "what lies on the hosts"
+  assert_eq "$(hosts)" "$before" "files on the hosts"
 }
 
 not_well() {
@@ -43,20 +42,20 @@ not_well() {
   end_by_hand m2 KILL
   status 2 -json
   assert_eq "$(json "$WORK/OUT" '[.well, .status.quorum.serving, .status.quorum.may_fail, .status.leader] | tostring')" '[false,1,null,null]' "without quorum"
-  assert_eq "$(json "$WORK/OUT" '[.status.wrong[].check] | unique | join(" ")')" "member-running members-healthy one-leader" "what is wrong"
+  assert_eq "$(json "$WORK/OUT" '[.status.wrong[].check] | unique | join(" ")')" "member-running members-healthy one-leader" "failed checks"
   status 2
   assert_contains "$OUT" "has no quorum and rejects writes"
   start_by_hand m2
   start_by_hand m3
-  wait_for 30 "all answer" all_answer
-  wait_for 30 "all is well" quorate status -var release=3.2.32
+  wait_for 30 "all members respond" all_answer
+  wait_for 30 "the cluster is healthy" quorate status -var release=3.2.32
 }
 all_answer() { answers m1 && answers m2 && answers m3; }
 
 m3_is_gone() { ! pgrep -f "$SPEC/members/m3/etcd"; }
 why_of() { json "$WORK/OUT" ".status.members[] | select(.name == \"$1\") | .unwell"; }
 
-# Why a member does not serve is said where the host knows it.
+# Status reports why a member is not serving, if the host knows.
 why_it_ended() {
   local wal
   end_by_hand m1 KILL
@@ -68,9 +67,9 @@ why_it_ended() {
   assert_contains "$OUT$ERR" "kill -CONT $(pid_of m2)"
   kill -CONT "$(pid_of m2)"
   start_by_hand m1
-  wait_for 30 "all answer" all_answer
+  wait_for 30 "all members respond" all_answer
   end_by_hand m3
-  # It was started by hand: nobody has written down how it ended.
+  # It was started manually, so its exit status was not recorded.
   status 2 -json
   assert_contains "$(why_of m3)" "how it ended was not written down"
   run_expect 0 quorate apply -auto-approve -var release=3.2.32
@@ -86,16 +85,16 @@ why_it_ended() {
   assert_contains "$(why_of m3)" "it ended by itself, with exit status"
   assert_contains "$(why_of m3)" "after it had logged"
   start_by_hand m3
-  wait_for 30 "it has ended again" m3_is_gone
+  wait_for 30 "m3 has exited again" m3_is_gone
   status 2 -json
   assert_contains "$(why_of m3)" "it ended, after it had logged"
   echo "note: $(why_of m3)"
   cp "$WORK/wal" "$wal"
   start_by_hand m3
-  wait_for 30 "all answer" all_answer
+  wait_for 30 "all members respond" all_answer
 }
 
-# What only is not as declared is no matter of health; a cluster of two versions is.
+# A difference from the spec is not a health problem, but mixed versions are.
 mixed() {
   run_expect 0 quorate status -var release=3.3.27
   use_process_spec mixed 'verify = "hash"' 'hold_before = "no-return"'
@@ -116,13 +115,13 @@ errors() {
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32
 use_process_spec status 'verify = "hash"'
 apply 3.2.32
-say "well"
+say "healthy"
 well
 say "errors"
 errors
-say "not well"
+say "unhealthy"
 not_well
-say "why it ended"
+say "exit reasons"
 why_it_ended
 say "two versions"
 mixed

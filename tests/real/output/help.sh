@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Help: completions in real shells, on a terminal, with the ids that are kept; manual
-# pages as man and mandoc read them; how long the help and a Tab take.
+# Tests completions in real shells on a terminal, including stored run and backup ids; manual pages with man and mandoc;
+# and the speed of --help and of completion.
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 
@@ -9,7 +9,7 @@ mkdir "$WORK/place" "$WORK/zsh"
 cd "$WORK/place"
 mkdir prod
 touch prod.plan
-# What is kept here, and in prod.
+# Stored ids, in this directory and in prod.
 RUN=20260101T000000Z-000aaaaa BACKUP=20260102T000000Z-000bbbbb THERE=20270203T000000Z-000ccccc
 mkdir -p ".quorate/runs/$RUN" ".quorate/backups/$BACKUP" "prod/kept/runs/$THERE"
 touch ".quorate/backups/$BACKUP/manifest.json"
@@ -30,11 +30,11 @@ cluster "main" {
   }
 }
 SPEC
-# Names that would do something, were a shell to expand them.
+# Names that would run a command if a shell expanded them.
 mkdir ".quorate/runs/2\$(touch hurt)" ".quorate/runs/2\`touch hurt\`" ".quorate/backups/2\$(touch hurt)"
 touch ".quorate/backups/2\$(touch hurt)/manifest.json"
 
-# tab SHELL LINE AWAITED: a Tab after LINE completes it so that AWAITED is seen.
+# tab SHELL LINE EXPECTED: checks that pressing Tab after LINE shows EXPECTED.
 tab() {
   local shell=$1 line=$2
   say "$shell: $line"
@@ -44,7 +44,7 @@ tab() {
   esac >"$WORK/seen" || fail "$shell: after \"$line\" and a Tab, \"$3\" was not seen: $(cat -v "$WORK/seen")"
 }
 
-# same_lines SHELL: what holds in each shell that completes as one types.
+# same_lines SHELL: the cases for every shell that is tested interactively.
 same_lines() {
   tab "$1" 'quorate stat' 'status '
   tab "$1" 'quorate plan -detai' '-detailed-exitcode '
@@ -68,17 +68,17 @@ same_lines() {
 }
 
 in_bash() {
-  # Candidates are words without blanks: they may be split at blanks (SC2207).
+  # Candidates contain no spaces, so word splitting is safe (SC2207).
   quorate completion bash | shellcheck -s bash -e SC2207 -
   printf 'source <(quorate completion bash)\nPS1="READY> "\n' >"$WORK/bashrc"
   same_lines bash
-  # A value is no command.
+  # An option's value is not a command.
   tab bash 'quorate -chdir plan stat' 'status '
   tab bash 'quorate plan --detai' '--detailed-exitcode '
 }
 
 in_zsh() {
-  command -v zsh >/dev/null || { echo "note: zsh is not installed: its completions are not tried" && return; }
+  command -v zsh >/dev/null || { echo "note: zsh is not installed, so its completions were not tested" && return; }
   mkdir "$WORK/zsh/functions"
   quorate completion zsh >"$WORK/zsh/functions/_quorate"
   cat >"$WORK/zsh/.zshrc" <<RC
@@ -88,13 +88,13 @@ compinit -u -d $WORK/zsh/dump
 PROMPT='READY> '
 RC
   same_lines zsh
-  # As it is sourced.
+  # Also when the script is sourced.
   printf 'autoload -U compinit\ncompinit -u -D\nsource <(quorate completion zsh)\nPROMPT="READY> "\n' >"$WORK/zsh/.zshrc"
   tab zsh 'quorate plan -detai' '-detailed-exitcode '
 }
 
 in_fish() {
-  command -v fish >/dev/null || { echo "note: fish is not installed: its completions are not tried" && return; }
+  command -v fish >/dev/null || { echo "note: fish is not installed, so its completions were not tested" && return; }
   quorate completion fish >"$WORK/quorate.fish"
   local line awaited
   while IFS='|' read -r line awaited; do
@@ -124,24 +124,25 @@ quorate -chdir=prod restore -cluster ma|main
 LINES
 }
 
-# What the shells ask for: whatever is wrong, nothing is said, made or run; and nobody is told of it as of a command.
+# The hidden command that the shells call. On any error it prints, creates and runs nothing, and it is not listed in the
+# help.
 candidates() {
-  assert_eq "$(quorate __candidates runs show)" "$RUN" "what is offered"
+  assert_eq "$(quorate __candidates runs show)" "$RUN" "candidates"
   local line seen
   for line in '' 'nonsense' '-chdir=nowhere runs show' '-chdir=prod.plan restore' 'explain -modules=nowhere' 'runs show -var x'; do
     # shellcheck disable=SC2086 # several words
-    seen=$(quorate __candidates $line 2>&1) || fail "__candidates $line: ended with $?"
-    assert_eq "$seen" "" "what is said of \"$line\""
+    seen=$(quorate __candidates $line 2>&1) || fail "__candidates $line: exited with $?"
+    assert_eq "$seen" "" "output for \"$line\""
   done
-  assert_eq "$(find . -name hurt | wc -l)" 0 "names that were run"
-  assert_eq "$(find prod -mindepth 1 | sort | tr '\n' ' ')" "prod/kept prod/kept/runs prod/kept/runs/$THERE prod/prod.hcl " "what is in prod"
-  if { quorate help && quorate man; } | grep candidates; then fail "__candidates is told of"; fi
+  assert_eq "$(find . -name hurt | wc -l)" 0 "names that were executed"
+  assert_eq "$(find prod -mindepth 1 | sort | tr '\n' ' ')" "prod/kept prod/kept/runs prod/kept/runs/$THERE prod/prod.hcl " "contents of prod"
+  if { quorate help && quorate man; } | grep candidates; then fail "__candidates appears in the help"; fi
 }
 
 manual_pages() {
   run_expect 0 quorate man -out=man
   assert_eq "$(wc -l <"$WORK/OUT")" "$(find man -name '*.1' | wc -l)" "pages"
-  assert_eq "$(quorate man backup list)" "$(cat man/quorate-backup-list.1)" "one page by itself"
+  assert_eq "$(quorate man backup list)" "$(cat man/quorate-backup-list.1)" "a single page"
   local page complaint
   for page in man/*.1; do
     if command -v man >/dev/null; then
@@ -152,11 +153,11 @@ manual_pages() {
       mandoc -T lint -W error "$page" >"$WORK/lint" || fail "$page: $(cat "$WORK/lint")"
     fi
   done
-  command -v man >/dev/null || echo "note: man is not installed: it did not read the pages"
-  command -v mandoc >/dev/null || echo "note: mandoc is not installed: it did not read the pages"
+  command -v man >/dev/null || echo "note: man is not installed, so it did not check the pages"
+  command -v mandoc >/dev/null || echo "note: mandoc is not installed, so it did not check the pages"
 }
 
-# time_of ARG...: what quorate takes of a processor, the least of 20 starts: whatever else the machine does.
+# time_of ARG...: checks quorate's CPU time. Takes the minimum of 20 runs, to exclude other load.
 time_of() {
   local TIMEFORMAT='%3U %3S' user system took least=1000000
   for _ in {1..20}; do
@@ -164,11 +165,11 @@ time_of() {
     took=$((10#${user/./} + 10#${system/./}))
     ((took >= least)) || least=$took
   done
-  echo "note: quorate $* takes $least ms of a processor, the least of 20"
+  echo "note: quorate $* takes $least ms of CPU time (minimum of 20 runs)"
   ((least < 20)) || fail "quorate $* takes $least ms"
 }
 
-# The help reads nothing; ids are names of folders, also of a thousand.
+# The help reads no files, and ids are just directory names, even with a thousand of them.
 times() {
   time_of --help
   seq -f 'prod/kept/runs/20260101T000000Z-%08.0f' 1000 | xargs mkdir

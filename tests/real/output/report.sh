@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
-# The report of a run, of real runs: written at the end of an upgrade and of a
-# run that fails, whole, private, one file. A browser opens it from the disk
-# without an error, and nothing is wider than a phone.
+# Tests the HTML report of real runs. It is written after an upgrade and after a failed run, as one complete, private
+# file. A browser opens it from disk without errors, and it fits the width of a phone.
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh
@@ -14,10 +13,10 @@ report_says() {
   local html word
   html=$(cat "$1")
   shift
-  for word in "$@"; do [[ $html == *"$word"* ]] || fail "the report does not say '$word'"; done
+  for word in "$@"; do [[ $html == *"$word"* ]] || fail "the report does not contain '$word'"; done
 }
 
-# A release that does not come up: the report says where it failed and what to do.
+# With a release that fails to start, the report shows where the run failed and what to do.
 a_failed_run_has_its_report() {
   run_expect 1 quorate apply -auto-approve -var release=3.2.32 -var "releases=$WORK/exits" -var ready_timeout=4s
   FAILED=$SPEC/.quorate/runs/$(newest_run)/report.html
@@ -31,22 +30,22 @@ an_upgrade_has_its_report() {
   run=$(newest_run)
   REPORT=$SPEC/.quorate/runs/$run/report.html
   assert_file "$REPORT"
-  assert_eq "$(stat -c %a "$REPORT")" 600 "mode of the report"
+  assert_eq "$(stat -c %a "$REPORT")" 600 "the report's file mode"
   assert_contains "$APPLIED" "report.html"
   report_says "$REPORT" "cluster test is at 3.2.32" "restore -var release=3.2.32 $run" "Point of no return" \
     "rollback -var release=3.2.32<" "</html>"
-  assert_eq "$(grep -cE '<script|<link|<img| src=| href=' "$REPORT" || true)" 0 "lines that load something"
-  # Written again from what is kept, it is the same.
+  assert_eq "$(grep -cE '<script|<link|<img| src=| href=' "$REPORT" || true)" 0 "lines that load external resources"
+  # Regenerating it from the stored run gives the same file.
   run_expect 0 quorate report -var release=3.2.32 -out "$WORK/again.html"
-  cmp "$REPORT" "$WORK/again.html" || fail "the report that is written later is another one"
-  # Also where the variables that its run was given are not given again.
+  cmp "$REPORT" "$WORK/again.html" || fail "the regenerated report differs"
+  # Also without the variables that the run was given.
   run_expect 0 quorate report -var soak=7s -out "$WORK/again.html"
-  cmp "$REPORT" "$WORK/again.html" || fail "the report that is written without the run's variables is another one"
-  quorate report -out=- >"$WORK/again.html" || fail "the report is not written to standard output"
-  cmp "$REPORT" "$WORK/again.html" || fail "the report on standard output is another one"
+  cmp "$REPORT" "$WORK/again.html" || fail "the report differs without the run's variables"
+  quorate report -out=- >"$WORK/again.html" || fail "could not write the report to standard output"
+  cmp "$REPORT" "$WORK/again.html" || fail "the report on standard output differs"
 }
 
-# Nothing is put away for a report but a report.
+# A report replaces only a file, never a directory.
 a_report_replaces_only_a_file() {
   local run
   run=$SPEC/.quorate/runs/$(newest_run)
@@ -58,7 +57,7 @@ a_report_replaces_only_a_file() {
   run_expect 0 quorate report -var release=3.2.32
 }
 
-# chrome WIDTH OPTION... FILE: headless, with nothing kept.
+# chrome WIDTH OPTION... FILE: runs headless with a temporary profile.
 chrome() {
   local width=$1
   shift
@@ -66,13 +65,13 @@ chrome() {
     --user-data-dir="$WORK/chrome" --enable-logging=stderr --v=0 --window-size="$width,1200" "$@"
 }
 
-# a_browser_opens FILE: no error; no overflow at the width of a phone.
+# a_browser_opens FILE: checks for console errors, and for overflow at the width of a phone.
 a_browser_opens() {
   local file=$1 probe=$WORK/probe.html dom
   dom=$(chrome 1280 --dump-dom "file://$file" 2>"$WORK/console") || fail "chromium: $(tail -n 5 "$WORK/console")"
   assert_contains "$dom" "</html>"
-  ! grep -E 'CONSOLE' "$WORK/console" || fail "the console says something"
-  # The page itself allows no script: a frame of 390 px around it is measured from outside.
+  ! grep -E 'CONSOLE' "$WORK/console" || fail "the browser console has messages"
+  # The page forbids scripts, so measure it from outside in a 390 px frame.
   cat >"$probe" <<HTML
 <!DOCTYPE html><body style="margin:0"><iframe id="f" src="file://$file" style="width:390px;height:900px;border:0"></iframe>
 <script>
@@ -99,7 +98,7 @@ a_failed_run_has_its_report
 an_upgrade_has_its_report
 a_report_replaces_only_a_file
 if ! command -v chromium >/dev/null; then
-  skip "all but what a browser shows is checked: chromium is not installed (apt-get install chromium)"
+  skip "the browser checks were skipped: chromium is not installed (apt-get install chromium)"
 fi
 a_browser_opens "$REPORT"
 a_browser_opens "$FAILED"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# An apply in a real terminal (tmux): one live line a member, drawn over in place, whatever becomes of the size of the window;
-# gone at the end, with all that was said above, each line whole and once. Keys of a person leave the terminal whole.
+# Runs apply in a real terminal (tmux). Each member has one live line that is redrawn in place at any window size. The
+# live lines disappear at the end, and every permanent line remains complete and appears once. Key presses leave the
+# terminal intact.
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh
@@ -8,21 +9,22 @@
 
 command -v tmux >/dev/null || skip_for_now "needs tmux"
 
-# Within this a terminal whose size changed is drawn anew.
+# The time limit for redrawing after a resize.
 REDRAWN_WITHIN_MS=1000
-# Captures in each size, with the members on them.
+# The minimum number of captures that show the members, for each size.
 LEAST_CAPTURES=12
-# Captures, of hundreds, that may find a drawing half done.
+# The maximum number of captures, out of hundreds, that may catch a redraw halfway.
 MOST_HALF=3
 
-# A server of its own, with nobody's settings. -u: what is captured is UTF-8, whatever the locale.
+# A private server with no config. -u makes captures UTF-8 in any locale.
 export TMUX_TMPDIR=$WORK
 unset TMUX
 in_tmux() { tmux -u -L terminal -f /dev/null "$@"; }
 on_exit tmux -L terminal kill-server
 
-# open_pane NAME COLUMNS ROWS: `quorate apply` to 3.2.32 in a pane of that size. Its process is $RUN; its exit status will be in
-# $PANE/status, the raw bytes of the pane in $PANE/raw. Returns when its run has begun; the pane stays when it has ended.
+# open_pane NAME COLUMNS ROWS: runs `quorate apply` to 3.2.32 in a pane of that size, and returns once the run has
+# started. Sets $RUN to its pid, and writes its exit status to $PANE/status and the raw output to $PANE/raw. The pane
+# stays open after it exits.
 open_pane() {
   local before
   before=$(journals)
@@ -32,7 +34,7 @@ open_pane() {
   {
     printf '%s=%q\n' NAME "$NAME" PANE "$PANE" SPEC "$SPEC" QUORATE "$QUORATE"
     cat <<'END'
-# As a person's shell does, it outlives Ctrl-C. What it finds afterwards is how the terminal was left.
+# Survive Ctrl-C like an interactive shell, to record the state of the terminal afterward.
 trap : INT
 stty -g >"$PANE/stty-before"
 tmux wait-for "$NAME"
@@ -58,7 +60,8 @@ END
   wait_for 90 "the run's journal" begun_or_ended "$before"
 }
 
-# Many times a second what stands in the pane, until its command has ended: in its first line the size and the time.
+# Captures the pane many times per second until its command exits. The first line of each capture has the size and the
+# time.
 look_on() {
   local number=10000
   until [[ -e $PANE/status ]]; do
@@ -69,27 +72,27 @@ look_on() {
   done
 }
 
-# resize COLUMNS ROWS: returns when it has been looked at for a while.
+# resize COLUMNS ROWS: returns once there are enough captures at the new size.
 resize() {
   in_tmux resize-window -t "$NAME" -x "$1" -y "$2"
   wait_for 60 "captures of $1x$2" looked_at "$1x$2"
 }
 looked_at() { [[ -e $PANE/status || $(grep -lE "^$1 " "$PANE"/seen/* | xargs grep -lE "$MEMBER" | wc -l) -ge $((3 * LEAST_CAPTURES)) ]]; }
 
-# ended STATUS: the command in the pane ends so, and the terminal is as it was.
+# ended STATUS: checks the command's exit status and that the terminal was restored.
 ended() {
-  wait_for 120 "the end of apply in the pane" test -e "$PANE/status"
+  wait_for 120 "apply exits in the pane" test -e "$PANE/status"
   wait "$LOOKER"
-  # Lines that the terminal broke are put together again: each is one that was written.
+  # Join the lines that the terminal wrapped, to get the lines as they were written.
   in_tmux capture-pane -p -J -S - -t "$NAME" >"$PANE/all"
   assert_eq "$(<"$PANE/status")" "$1" "exit code; $(tail -n 30 "$PANE/all")"
   assert_eq "$(in_tmux display-message -p -t "$NAME" '#{cursor_flag} #{alternate_on} #{wrap_flag} #{insert_flag} #{origin_flag}')" "1 0 1 0 0" \
     "cursor shown, alternate screen, wrapping, inserting, origin"
-  assert_eq "$(<"$PANE/stty-after")" "$(<"$PANE/stty-before")" "settings of the terminal"
-  # The shell goes on at the left, below all that was said.
-  assert_eq "$(in_tmux display-message -p -t "$NAME" '#{cursor_x}')" 0 "column of the cursor"
+  assert_eq "$(<"$PANE/stty-after")" "$(<"$PANE/stty-before")" "terminal settings"
+  # The cursor is in the first column, below all output.
+  assert_eq "$(in_tmux display-message -p -t "$NAME" '#{cursor_x}')" 0 "cursor column"
   assert_eq "$(in_tmux capture-pane -p -t "$NAME" | sed -n "$(($(in_tmux display-message -p -t "$NAME" '#{cursor_y}') + 1)),\$p")" "" \
-    "below the cursor"
+    "text below the cursor"
   nothing_live_is_left
 }
 
@@ -98,11 +101,11 @@ SPINNER='^[^ []( [[][0-9]+/[0-9]+[]] (m[0-9]+: )?)'
 TIME='^ +[0-9]+ (s|min|h)( [0-9]+ (s|min))? of about '
 MEMBER='^  m[0-9]+  [a-z]'
 
-# Not even a part of it, wherever it stands.
+# No fragment of a live row remains anywhere.
 nothing_live_is_left() {
   local left
   left=$(grep -nE "$SPINNER|$TIME|$MEMBER|responds in|no response (for|yet)|healthy, soaking" "$PANE/all" || true)
-  assert_eq "$left" "" "live lines that are left"
+  assert_eq "$left" "" "leftover live lines"
 }
 
 # What is live stands at the bottom of each capture, in one piece: one line for each place where something goes on, and
@@ -130,14 +133,14 @@ seen_whole() {
     seen+=("$size $({ grep -lE "^$size " "$PANE"/seen/* || true; } | xargs -r grep -lE "$MEMBER" | wc -l)")
     [[ ${seen[-1]#* } -ge $LEAST_CAPTURES ]] || fail "captures with the members: ${seen[*]}"
   done
-  [[ $# == 0 ]] || echo "note: captures with the members: ${seen[*]}; not drawn anew yet: $torn, half drawn: $half"
+  [[ $# == 0 ]] || echo "note: captures with the members: ${seen[*]}; not yet redrawn: $torn, half drawn: $half"
 }
 
-# torn FILE: what is not as it has to be in a capture.
+# torn FILE: prints the defects in a capture.
 torn() {
   awk -v spinner="$SPINNER" -v time="$TIME" -v member="$MEMBER" '
     NR == 1 { next }
-    # What is done may need a second row.
+    # An activity may wrap onto a second row.
     second && /^    [^ ]/ { second = 0; next }
     { second = 0 }
     $0 ~ spinner {
@@ -148,11 +151,11 @@ torn() {
     }
     $0 ~ time { live = 1; if (names) print "not above the members: " $0; next }
     $0 ~ member { live = 1; names = names " " $1; next }
-    live && NF { print "below what is live: " $0 }
+    live && NF { print "below the live area: " $0 }
     END { if (names && names != " m1 m2 m3") print "members:" names }' "$1"
 }
 
-# said_once PATTERN: exactly one line is like this, from its beginning to its end.
+# said_once PATTERN: checks that exactly one whole line matches.
 said_once() { assert_eq "$(grep -cE -- "^$1 *\$" "$PANE/all")" 1 "lines like '$1' in $(sed -n '/^run /,$p' "$PANE/all")"; }
 
 # Each finished step has exactly one line, which is not drawn over, cut or joined.
@@ -180,8 +183,8 @@ the_summary_stands_below() {
   done < <(sed -n '1,/^  backup /p' <<<"$summary" | sed '$d')
 }
 
-# The screen is never cleared, nor left for another, no line is erased before it is written anew, and a redraw erases nothing
-# first, but where lines go, or the size has changed.
+# The screen is never cleared or switched, and no line is erased before it is rewritten. A redraw erases first only if
+# lines disappear or the size has changed.
 no_flicker() {
   local codes in_place erased_first
   codes=$(grep -aoE $'\x1b(\\[[0-9;?]*[A-Za-z]|c)' "$PANE/raw" | tr -d '\033' | sort | uniq -c)
@@ -206,8 +209,8 @@ an_upgrade_is_watched() {
   nothing_left 3.2.32
 }
 
-# Enter only makes room, as everywhere. Ctrl-C while the first member is waited for: no script is being started, which would hear it
-# before it is in a process group of its own.
+# Enter only adds a blank line, as usual. Send Ctrl-C while quorate waits for the first member, when no script is
+# starting. A script would get the signal if it came before the script has its own process group.
 ctrl_c_as_a_key() {
   open_pane once 100 30
   journal_reaches "$RUN" 1 "$(entry_of intent stop)"
@@ -218,67 +221,67 @@ ctrl_c_as_a_key() {
   seen_whole
   all_that_was_said_stands
   said_once 'SIGINT: stopping at the next safe point; send it again to stop immediately'
-  assert_eq "$(running | wc -l)" 3 "members that run"
+  assert_eq "$(running | wc -l)" 3 "running members"
   local member
-  for member in m1 m2 m3; do wait_for 20 "$member serves" answers "$member"; done
+  for member in m1 m2 m3; do wait_for 20 "$member is serving" answers "$member"; done
 }
 
-# As in Terraform: what nobody has set is asked for.
+# As in Terraform, quorate prompts for a variable that has no value.
 a_value_is_asked_for() {
   in_tmux new-session -d -x 100 -y 40 -s asks "bash -c '\"$QUORATE\" -chdir=\"$SPEC\" plan; echo \"status \$?\"; exec cat'"
-  wait_for 30 "the question" stands_in asks "Enter a value:"
+  wait_for 30 "the prompt" stands_in asks "Enter a value:"
   assert_contains "$(pane asks)" "var.release"
   in_tmux send-keys -t asks 3.2.32 Enter
-  wait_for 60 "the end of the plan" stands_in asks "status 0"
-  # What was answered is part of the command that does it.
+  wait_for 60 "plan exits" stands_in asks "status 0"
+  # The entered value appears in the suggested apply command.
   assert_contains "$(pane asks)" "apply -var release=3.2.32"
 }
 
-# The prompt of the shell would stand in the line that was live.
+# An interrupted observation must erase its live line. Otherwise the shell prompt would appear in it.
 a_look_is_given_up() {
   kill -STOP "$(pid_of m2)"
   in_tmux new-session -d -x 100 -y 40 -s looks "bash -c '\"$QUORATE\" -chdir=\"$SPEC\" plan -var release=3.2.32; exec cat'"
   wait_for 30 "the live line" stands_in looks "looks at the members"
   in_tmux send-keys -t looks C-c
-  wait_for 10 "the end of it" gone_from looks "looks at the members"
+  wait_for 10 "the live line is erased" gone_from looks "looks at the members"
   kill -CONT "$(pid_of m2)"
-  wait_for 20 "m2 answers" answers m2
+  wait_for 20 "m2 responds" answers m2
 }
-# What is wiped goes into tmux's history.
+# Check only the visible pane, because erased text goes into tmux's history.
 gone_from() { [[ $(in_tmux capture-pane -p -t "$1") != *"$2"* ]]; }
 pane() { in_tmux capture-pane -p -J -S - -t "$1"; }
 stands_in() { [[ $(pane "$1") == *"$2"* ]]; }
 
 ctrl_c_twice() {
-  # A member that does not come up: what is in hand lasts until the second one, however fast the machine is.
+  # With a member that never starts, the current operation lasts until the second signal, however fast the machine is.
   sed -i "s|^releases = .*|releases = \"$WORK/hangs\"|" "$SPEC/test.auto.hclvars"
   open_pane twice 100 30
   journal_reaches "$RUN" 1 "$(entry_of intent start)"
   in_tmux send-keys -t twice C-c
   journal_reaches "$RUN" 1 '"entry":"stop-requested"'
-  # Within half a second it is the same request.
+  # A second signal within half a second counts as the same request.
   sleep 0.6
   in_tmux send-keys -t twice C-c
   ended 130
   local said member
   said=$(squeezed "$(sed -n '/aborted by a second/,$p' "$PANE/all")")
   for member in m1 m2 m3; do
-    [[ $said =~ \ $member\ (is\ up|is\ down|was\ ) ]] || fail "in which state $member is: $(tail -n 30 "$PANE/all")"
+    [[ $said =~ \ $member\ (is\ up|is\ down|was\ ) ]] || fail "no state for $member in: $(tail -n 30 "$PANE/all")"
   done
 }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32
 use_process_spec upgrade 'verify = "hash"' 'soak = "3s"'
 apply 3.1.20
-say "an upgrade is watched, in four sizes"
+say "an upgrade in four window sizes"
 an_upgrade_is_watched
 use_process_spec keys 'verify = "hash"' 'soak = "2s"'
 apply 3.1.20
-say "Ctrl-C as a key"
+say "Ctrl-C as a key press"
 ctrl_c_as_a_key
 say "a variable without a value"
 a_value_is_asked_for
-say "Ctrl-C while the members are looked at"
+say "Ctrl-C while the members are being checked"
 a_look_is_given_up
 say "Ctrl-C twice"
 bad_release "$WORK/hangs" EVERYWHERE=0 HANGS=1

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# A whole cluster from a backup: v3, v2, both at once; to the version that was
-# there before an upgrade; with etcdctl's and with etcdutl's tool.
+# Restores a whole cluster from a backup: with v3 keys, v2 keys or both, to the version from before an upgrade, and with
+# both etcdctl and etcdutl.
 # suite: full
 # runs: first
 # shellcheck source=tests/lib.sh
@@ -10,7 +10,7 @@
 # shellcheck source=tests/specs/restore.sh
 . "$TESTS/specs/restore.sh"
 
-# restored VERSION V3 V2 ID: as of the backup, another cluster than before.
+# restored VERSION V3 V2: checks the version, that the data matches the backup, and that the old data was moved aside.
 restored() {
   local member
   for member in m1 m2 m3; do
@@ -32,11 +32,11 @@ both_of_3_1() {
   write_after_v2
   restore 3.1.20
   restored 3.1.20 "$v3" "$v2"
-  [[ $(cluster_id3 m1) != "$id" ]] || fail "the restored cluster has the id of the old one"
+  [[ $(cluster_id3 m1) != "$id" ]] || fail "the restored cluster has the old cluster id"
   assert_contains "$RESTORED" "matches the backup"
   assert_contains "$RESTORED" "restore-loses-writes"
 
-  say "again, from the same backup, by its path, over what was restored"
+  say "restore the same backup again, by path, over the restored data"
   write_after_v2
   BACKUP=$BACKUP_DIR restore 3.1.20
   restored 3.1.20 "$v3" "$v2"
@@ -46,11 +46,11 @@ both_of_3_1() {
   write_after_v3
   restore 3.1.20
   restored 3.1.20 "$v3" "$v2"
-  # And up again: a restored cluster is like any other.
+  # Upgrade again, because a restored cluster must behave like any other.
   apply 3.2.32
 }
 
-# With the tools of the version that it is going to, which write another log than those of 3.1.
+# The backup uses the target version's tools, which write a different WAL from those of 3.1.
 both_of_3_4() {
   use_process_spec both_of_3_4 'settings = { enable-v2 = "true" }'
   apply 3.4.23
@@ -74,7 +74,7 @@ v3_of() {
   v3=$(own_v3 m1)
   backup_now "$version"
   write_after_v3
-  # A client that writes to the end, and goes on afterwards.
+  # The client keeps writing during and after the restore.
   start_writer "$writer" "$(endpoints)" --api v3
   restore "$version"
   stop_writer "$writer" 1
@@ -94,12 +94,12 @@ v2_of() {
   put_data_v2 "$(endpoint m1)"
   local v2 id
   v2=$(own_v2 m1) id=$(cluster_id m1)
-  # With the tools of the version that it is going to: as before a rung.
+  # Back up with the target version's tools, as before a rung.
   backup_now "$up"
   write_after_v2
   restore "$version"
   restored "$version" - "$v2"
-  [[ $(cluster_id m1) != "$id" ]] || fail "the restored cluster has the id of the old one"
+  [[ $(cluster_id m1) != "$id" ]] || fail "the restored cluster has the old cluster id"
 }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 2.1.1 2.2.5 2.3.8 3.1.20 3.2.32 3.4.23 3.5.33 3.6.14

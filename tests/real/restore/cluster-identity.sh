@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# A rollback or a restore makes no other cluster than the one that is meant: no empty
-# one, none of a single member, none whose members look for each other in vain.
+# A rollback or restore never creates the wrong cluster: an empty one, a single-member one, or one whose members cannot
+# find each other.
 # suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
@@ -11,7 +11,7 @@
 # shellcheck source=tests/specs/restore.sh
 . "$TESTS/specs/restore.sh"
 
-# not_begun WORDS ARG...: refused with these words; nobody is stopped or started.
+# not_begun TEXT ARG...: checks that the command is refused with TEXT and that no member is stopped or started.
 not_begun() {
   local before
   before=$(running)
@@ -19,8 +19,9 @@ not_begun() {
   assert_contains "$OUT$ERR" "$1"
   assert_eq "$(running)" "$before" "processes after a refusal"
 }
-all_answer() { for member in m1 m2 m3; do wait_for 20 "$member answers" answers "$member"; done; }
-# ended_at_the_start ARG...: killed once all members have their new data; their hosts start them, and go down.
+all_answer() { for member in m1 m2 m3; do wait_for 20 "$member responds" answers "$member"; done; }
+# ended_at_the_start ARG...: kills the run once the members have their new data. Their hosts then start them, and go
+# down.
 ended_at_the_start() {
   killed_at "$(entry_of outcome mark-replacement)" "$@" -auto-approve -var release=3.4.23
   start_all
@@ -38,7 +39,7 @@ put_data_v2 "$(endpoint m1)"
 apply 3.4.23
 backup_now 3.4.23
 
-say "a member has another peer URL than its rollback point"
+say "a member's peer URL differs from its rollback point"
 IFS=', ' read -r id _ _ url _ < <(etcdctl3 member list | grep ' m1,')
 etcdctl3 member update "$id" "--peer-urls=${url/127.0.0.1/localhost}" >/dev/null
 all_answer
@@ -46,34 +47,34 @@ not_begun "its peers would look for it at $url" rollback -points
 etcdctl3 member update "$id" "--peer-urls=$url" >/dev/null
 all_answer
 
-say "a rollback goes on where the disks are not mounted"
+say "a rollback is resumed with the disks unmounted"
 ended_at_the_start 3 rollback -points
 unmount m1 m2 m3
 not_begun "now there is no member data" rollback
 mount_again m1 m2 m3
 run_expect 0 quorate rollback -auto-approve -var release=3.4.23
-has kept || fail "the key is gone"
+has kept || fail "the key is missing"
 assert_eq "$(jq '.result.detail.v2.keys? // empty | . > 0' "$(journal)")" true "whether v2 keys were compared"
 
-say "a recovery by hand has left its option behind"
+say "a manual recovery left --force-new-cluster behind"
 kill_all
 echo --force-new-cluster >>"$SPEC/members/m1/args"
 not_begun no-forced-cluster restore "$BACKUP"
 sed -i '$d' "$SPEC/members/m1/args"
 
-say "a restore goes on where the disks are not mounted"
+say "a restore is resumed with the disks unmounted"
 ended_at_the_start 2 restore "$BACKUP"
 unmount m1 m2
-# As their units would: they make an empty cluster.
+# Start them as their units would, so that they form an empty cluster.
 for member in m1 m2; do start_by_hand "$member"; done
-for member in m1 m2; do wait_for 20 "$member answers" answers "$member"; done
+for member in m1 m2; do wait_for 20 "$member responds" answers "$member"; done
 not_begun "now there is other data in $SPEC/members/m2/data" restore "$BACKUP"
 for member in m1 m2; do end_by_hand "$member" KILL && rm -r "$SPEC/members/$member/data/member"; done
 mount_again m1 m2
 restore 3.4.23
 assert_no_file "$SPEC/members/m1/data/member/quorate-put-in-place"
-has kept || fail "the key is gone"
+has kept || fail "the key is missing"
 
-say "all are down, and the rollback points are of before the restore"
+say "all members are down, and the rollback points predate the restore"
 kill_all
 not_begun "it was restored since" rollback -points -to=3.3.27

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# A restore where members are gone: all of them, or one; from a plain snapshot
-# file, with a revision bump; and what is refused before anything is stopped.
+# Restores when one member or all members are gone, and from a plain snapshot file with a revision bump. Also covers
+# what is refused before anything is stopped.
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh
@@ -13,13 +13,13 @@ lose() {
   pid=$(pid_of "$1")
   if [[ -n $pid ]]; then
     end_by_hand "$1" KILL
-    # Its runner writes down how it ended, and would do so into a folder that is being removed.
-    wait_for 10 "the runner of $1 has written" test -s "$SPEC/members/$1/exit"
+    # Wait for the supervisor to write the exit status before the directory is removed.
+    wait_for 10 "the exit status of $1" test -s "$SPEC/members/$1/exit"
   fi
   rm -rf "${SPEC:?}/members/$1"
 }
 
-# refused_restore RULE-OR-WORD [ARG...]: exits with 1, says it; nothing runs differently.
+# refused_restore RULE-OR-TEXT [ARG...]: checks that the restore exits with 1, prints the text and changes no process.
 refused_restore() {
   local word=$1 before
   shift
@@ -27,7 +27,7 @@ refused_restore() {
   run_expect 1 quorate restore -auto-approve "$@"
   assert_contains "$OUT$ERR" "$word"
   assert_eq "$(running)" "$before" "processes after a refusal"
-  assert_eq "$(find "$SPEC/members" -maxdepth 2 -name '*.quorate-*' | wc -l)" 0 "left beside the data"
+  assert_eq "$(find "$SPEC/members" -maxdepth 2 -name '*.quorate-*' | wc -l)" 0 "files left next to the data"
 }
 
 use_process_spec fresh
@@ -52,9 +52,9 @@ assert_contains "$ERR" "needs somebody to approve"
 
 say "one member is gone"
 lose m3
-# It may have led: what is asked for before there is another leader is lost.
+# It may have been the leader, and requests are dropped until there is a new one.
 writes() { curl -fsS -m 2 -o /dev/null -X PUT -d value=x "$(endpoint m1)/v2/keys/after/0"; }
-wait_for 60 "the others to take writes" writes
+wait_for 60 "the other members accept writes" writes
 write_after_v2
 restore 3.1.20
 as_of_backup "$v3" "$v2"
@@ -65,7 +65,7 @@ restore 3.1.20
 as_of_backup "$v3" "$v2"
 "$TESTS/cluster/stop" "$SPEC"
 
-say "3.5.33 with a folder for the WAL, all members are gone; the quorum is lost, one is left"
+say "3.5.33 with a WAL directory: all members are gone, then quorum is lost with one left"
 use_process_spec fresh35 'settings = { wal-dir = "wal" }'
 apply 3.5.33
 put_data_v3
@@ -93,7 +93,7 @@ in_background restore -auto-approve -var release=3.5.33 -bump-revision=1000 "$fi
 journal_reaches "$RUN" 1 "$(entry_of outcome replace-data)"
 kill -9 "$RUN"
 run_ended 137
-wait_for 60 "the scripts of the killed run to end" scripts_ended
+wait_for 60 "the scripts of the killed run have exited" scripts_ended
 BACKUP=$(jq -r .source "$SPEC/members/m1/data.quorate-replacing")
 restore 3.5.33
 assert_contains "$RESTORED" "snapshot file of etcd 3.5"
@@ -101,9 +101,9 @@ as_of_backup "$v3" -
 assert_eq "$(etcdctl3 get last -w json | jq .header.revision)" $((revision + 1000)) "the revision after the bump"
 run_expect 1 etcdctl3 get last --rev "$revision"
 assert_contains "$ERR" "has been compacted"
-assert_eq "$(ls -A "${file%/*}")" etcd.db "files beside the snapshot"
+assert_eq "$(ls -A "${file%/*}")" etcd.db "files next to the snapshot"
 
-# A backup of a newer minor is not taken down.
+# A backup from a newer minor version is not restored to an older one.
 refused_down() {
   use_process_spec down
   apply 3.6.14

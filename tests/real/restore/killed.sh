@@ -1,9 +1,8 @@
 #!/usr/bin/env bash
-# quorate is killed (SIGKILL) after some lines of a restore's journal in turn (every
-# seventh, from another one each time; QUORATE_STRIDE=1: after each), and run again:
-# it finishes, every member holds what the backup holds, and no member with old data
-# ever served beside restored ones. Meanwhile nothing else may be done to the
-# cluster. Of a v2 backup at some lines only (QUORATE_SEED=N).
+# Kills quorate with SIGKILL after every seventh line of a restore's journal, from a random offset (QUORATE_STRIDE=1
+# tries every line), and runs it again. The restore must finish, every member must match the backup, and members with
+# old data must never serve together with restored ones. Other commands are refused in the meantime. A v2 backup is
+# tested at only a few lines (QUORATE_SEED=N).
 # suite: full
 # runs: first
 # shellcheck source=tests/lib.sh
@@ -16,31 +15,29 @@
 RANDOM=${QUORATE_SEED:=$RANDOM}
 echo "note: seed $QUORATE_SEED"
 
-# killed_at LINE VERSION: kill -9 once the journal has so many lines. True when it
-# was killed; false when the run was through before.
+# killed_at LINE VERSION: sends SIGKILL once the journal has LINE lines. Fails if the run finished first.
 killed_at() {
   local status=0 before
   before=$(journals)
   in_background restore -auto-approve -var "release=$2" "$BACKUP"
-  [[ $(journals) -gt $before ]] || fail "restore began no run: $(tail "$WORK/run")"
+  [[ $(journals) -gt $before ]] || fail "restore started no run: $(tail "$WORK/run")"
   journal_reaches "$RUN" "$1"
   kill -9 "$RUN" 2>/dev/null || true
   wait "$RUN" 2>/dev/null || status=$?
-  [[ $status == 137 || $status == 0 ]] || fail "restore ended with $status: $(tail "$WORK/run")"
-  wait_for 60 "what it had begun on the hosts has ended" scripts_ended
+  [[ $status == 137 || $status == 0 ]] || fail "restore exited with $status: $(tail "$WORK/run")"
+  wait_for 60 "the host scripts have exited" scripts_ended
   [[ $status == 137 ]]
 }
 
 has_note() { compgen -G "$SPEC/members/*/data.quorate-replacing" >/dev/null; }
 
-# Members that serve hold either all the old keys or all the restored ones, and
-# those of one kind never see those of the other.
+# Checks that all serving members belong to one cluster, either the old one or the restored one.
 never_mixed() {
   local member ids=()
   for member in m1 m2 m3; do
     if answers "$member" >/dev/null 2>&1; then ids+=("$("$1" "$member" 2>/dev/null || true)"); fi
   done
-  [[ ${#ids[@]} -lt 2 ]] || assert_eq "$(printf '%s\n' "${ids[@]}" | sort -u | wc -l)" 1 "clusters that serve at once: ${ids[*]}"
+  [[ ${#ids[@]} -lt 2 ]] || assert_eq "$(printf '%s\n' "${ids[@]}" | sort -u | wc -l)" 1 "clusters serving at once: ${ids[*]}"
 }
 
 nothing_else_goes() {
@@ -53,11 +50,11 @@ nothing_else_goes() {
   refused_while=$((refused_while + 1))
 }
 
-# why_needed VERSION: of the backup, where the runs of this state are not known.
+# why_needed VERSION: prints why the backup is still needed, with the run records hidden.
 why_needed() {
   mv "$SPEC/.quorate/runs" "$WORK/runs-away"
   run_expect 0 quorate backup list -json -var "release=$1"
-  [[ ! -e $SPEC/.quorate/runs ]] || fail "a list of backups wrote of runs"
+  [[ ! -e $SPEC/.quorate/runs ]] || fail "backup list created the runs directory"
   mv "$WORK/runs-away" "$SPEC/.quorate/runs"
   json "$WORK/OUT" ".backups[] | select(.id == \"$BACKUP\") | .needed"
 }
@@ -82,15 +79,15 @@ at_every_line() {
     restore 3.2.32
     as_of_backup "$v3" -
   done
-  [[ $killed -ge 4 ]] || fail "killed $killed times only"
-  [[ $refused_while -ge 2 ]] || fail "other commands were refused $refused_while times only"
+  [[ $killed -ge 4 ]] || fail "killed only $killed times"
+  [[ $refused_while -ge 2 ]] || fail "other commands were refused only $refused_while times"
   echo "note: killed $killed times, every $stride lines"
   as_of_backup "$v3" -
   assert_eq "$(why_needed 3.2.32)" null "why the backup is needed after its restore"
 }
 
-# Members that somebody starts by hand in the middle: those that hold what was restored already stay. Where they are a
-# quorum, and not all, they may have taken in writes, which are given up only by who says so.
+# Members are started manually in the middle of a restore. Those that already have the restored data keep it. If they
+# are a quorum but not all members, they may have accepted writes, which are discarded only on explicit request.
 started_by_hand() {
   by_hand_after 22
   "$TESTS/cluster/stop" "$SPEC"
@@ -104,13 +101,13 @@ by_hand_after() {
   v3=$(own_v3 m1)
   backup_now 3.1.20
   write_after_v3
-  # A backup that was given by its path is found by its id when the restore is finished.
+  # A backup that was given by path is found by its id when the restore is resumed.
   id=$BACKUP BACKUP=$WORK/moved-$1
   mv "$BACKUP_DIR" "$BACKUP"
-  # After the note was written, before the last is replaced; and after that.
-  killed_at "$1" 3.1.20 || fail "it was through before"
+  # The two cases kill it after the marker files are written: before and after the last member's data is replaced.
+  killed_at "$1" 3.1.20 || fail "the run finished before it was killed"
   BACKUP=$id
-  # By then it may have come further than that line.
+  # The run may have got past that line before it was killed.
   have_it=$(find "$SPEC"/members/m? -maxdepth 1 -name 'data.quorate-replaced-*' | wc -l)
   for member in m1 m2 m3; do
     [[ -n $(pid_of "$member") ]] || start_by_hand "$member"

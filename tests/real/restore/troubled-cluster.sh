@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
-# Backups of clusters that were in trouble, or in the middle of something, are restored
-# as well, and the restored cluster is out of it, or says that it is not: one that had
-# run out of space, and one that etcd was being taken down with.
+# Restores backups of clusters that were in an abnormal state: one that had run out of space, and one in the middle of a
+# downgrade. The restored cluster has left that state, or the output says that it has not.
 # suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
@@ -32,33 +31,33 @@ full() {
 
 on_the_way_down() {
   local keys
-  # The name is one that env could take for a variable.
+  # The name contains "=", which env could mistake for an assignment.
   use_process_spec down=up 'soak = "0s"' 'hold_before = "no-return"'
   apply 3.6.14
   put_data_v3
-  # It is held with some members down a minor, and etcd told to go there.
+  # The run pauses with etcd's downgrade enabled and some members on the older minor version.
   run_expect 0 quorate apply -auto-approve -var release=3.5.33
   assert_contains "$OUT" "Paused after"
   keys=$(own_v3 m1)
   backup_now 3.5.33
   run_expect 0 quorate restore -auto-approve -var release=3.6.14 "$BACKUP"
   assert_contains "$OUT" "remembers it"
-  note_done "on the way down: "
+  note_done "during a downgrade: "
   at_version 3.6.14
   as_of_backup "$keys" -
   nothing_left 3.6.14
 }
 
-# A disk that fills up once the restored data lies ready beside the members: nobody is left down.
+# A disk fills up after the restored data is staged. No member is left down.
 a_disk_that_fills_up() {
   local keys
   if [[ $(id -u) != 0 ]]; then
-    echo "note: a disk that fills up is not tried: only root can mount one"
+    echo "note: not root, so a full disk was not tested"
     return
   fi
   use_process_spec disk
   apply 3.4.23
-  # Members are made where nothing is: m2 moves to its small disk afterwards.
+  # Members are created only in empty directories, so move m2 to its small disk afterward.
   end_by_hand m2
   mv "$SPEC/members/m2" "$WORK/m2"
   mkdir "$SPEC/members/m2"
@@ -66,7 +65,7 @@ a_disk_that_fills_up() {
   on_exit umount "$SPEC/members/m2"
   cp -a "$WORK/m2/." "$SPEC/members/m2/"
   start_by_hand m2
-  wait_for 20 "m2 answers" answers m2
+  wait_for 20 "m2 responds" answers m2
   put_data_v3
   backup_now 3.4.23
   etcdctl3 put after/it x >/dev/null
@@ -74,14 +73,14 @@ a_disk_that_fills_up() {
   in_background restore -auto-approve -var release=3.4.23 "$BACKUP"
   journal_reaches "$RUN" 1 "$(entry_of outcome lay-restored)"
   kill -STOP "$RUN"
-  # It has all but 30 MB then.
+  # Leave 30 MB free.
   head -c "$(($(df --output=avail -B1 "$SPEC/members/m2" | tail -n 1) - 30000000))" /dev/zero >"$SPEC/members/m2/fill"
   kill -CONT "$RUN"
   run_ended 1
   assert_contains "$(<"$WORK/run")" "it was not stopped"
-  assert_eq "$(running | wc -l)" 3 "members that run on a full disk"
-  wait_for 30 "all members answer" all_answer
-  assert_eq "$(own_v3 m1)" "$keys" "keys after a restore that was not begun"
+  assert_eq "$(running | wc -l)" 3 "running members with a full disk"
+  wait_for 30 "all members respond" all_answer
+  assert_eq "$(own_v3 m1)" "$keys" "keys after the aborted restore"
   rm "$SPEC/members/m2/fill"
   restore 3.4.23
 }

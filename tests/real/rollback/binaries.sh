@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
-# A rollback in the mixed state, right before the point of no return, under a
-# writing client: the old binaries are put back one by one, and nothing that was
-# acknowledged is lost. Then the upgrade is done after all.
+# Rolls back from mixed versions, just before the point of no return, under a writing client. The old binaries are
+# restored one at a time, and no acknowledged write is lost. The upgrade then runs to the end.
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh
@@ -9,7 +8,7 @@
 # shellcheck source=tests/specs/rollback.sh
 . "$TESTS/specs/rollback.sh"
 
-# back_and_up FROM TO API...: holds, goes back, goes up.
+# back_and_up FROM TO API...: pauses an upgrade, rolls it back, and upgrades again.
 back_and_up() {
   local from=$1 to=$2 api done_first
   shift 2
@@ -21,7 +20,7 @@ back_and_up() {
   run_expect 0 quorate apply -auto-approve -var "release=$to" -var hold_before=no-return
   assert_contains "$OUT" "the spec sets hold_before"
 
-  # A member that is on the new binary and down goes first.
+  # A member that is down on the new binary is rolled back first.
   done_first=$(jq -r 'select(.entry == "intent" and .effect.operation.type == "stop") | .effect.member' "$(journal)" | sed -n 1p)
   end_by_hand "$done_first" KILL
   wait_for 30 "a leader without $done_first" rollback_is_planned
@@ -35,7 +34,7 @@ back_and_up() {
     members_hold_the_same "$api"
   done
   assert_eq "$(jq -r 'select(.entry == "intent" and .effect.operation.type == "stop") | .effect.member' "$(journal)" | wc -l)" 1 \
-    "members that were stopped to be put back"
+    "members stopped for the rollback"
   run_expect 0 quorate rollback -auto-approve -var "release=$to"
   assert_contains "$OUT" "all members run $from already"
   apply "$to"
@@ -44,8 +43,7 @@ back_and_up() {
 }
 rollback_is_planned() { quorate plan -rollback -var release="$to"; }
 
-# A plan of the way back is a plan like any other: saved, shown, applied, refused
-# when it does not fit any more.
+# A rollback plan works like any other plan: it can be saved, shown and applied, and is refused when it is stale.
 saved() {
   use_process_spec saved 'verify = "hash"' 'soak = "300ms"'
   apply 3.1.20

@@ -1,8 +1,7 @@
 #!/usr/bin/env bash
-# quorate is killed (SIGKILL) at several moments of going back with the rollback
-# points. Whatever it left: nothing but rollback goes on, and rollback finishes,
-# without any state; all members hold the same data, never a mix of old and new.
-# The same random moments again: QUORATE_SEED=N.
+# Kills quorate with SIGKILL at several points of a rollback to rollback points. Whatever state that leaves, only
+# `rollback` may continue, and it finishes without the state directory. All members end up with the same data, never a
+# mix of old and new. Set QUORATE_SEED=N to repeat the same points.
 # suite: full
 # runs: first
 # shellcheck source=tests/lib.sh
@@ -15,19 +14,19 @@
 RANDOM=${QUORATE_SEED:=$RANDOM}
 echo "note: seed $QUORATE_SEED"
 
-# killed_at NUMBER [ENTRY EFFECT]: a rollback with points, killed as soon as its journal
-# has so many lines (of this effect).
+# killed_at NUMBER [ENTRY EFFECT]: starts a rollback to points, and kills it once its journal has NUMBER lines (of
+# EFFECT, if given).
 killed_at() {
   local status=0
   in_background rollback -points -auto-approve -var release=3.2.32
   journal_reaches "$RUN" "$1" ${2:+"$(entry_of "$2" "$3")"}
   kill -9 "$RUN" 2>/dev/null || true
   wait "$RUN" 2>/dev/null || status=$?
-  [[ $status == 137 ]] || fail "rollback ended with $status: $(tail "$WORK/run")"
-  wait_for 60 "what it had begun on the hosts has ended" scripts_ended
+  [[ $status == 137 ]] || fail "rollback exited with $status: $(tail "$WORK/run")"
+  wait_for 60 "the host scripts have exited" scripts_ended
 }
 
-# What a killed run left is finished: by rollback alone, and by nobody else.
+# Finishes a killed run, and checks that only `rollback` can do so.
 finished() {
   local notes=$1
   if [[ $notes == notes ]]; then
@@ -36,10 +35,10 @@ finished() {
     refused 3.1.20 replacement-under-way
     run_expect 1 quorate backup -var release=3.2.32
     assert_contains "$OUT$ERR" replacement-under-way
-    # What finishes it stays, whatever is asked for.
+    # Even `clean -all` keeps what the rollback needs.
     run_expect 0 quorate clean -all -auto-approve -var release=3.2.32
     assert_file "$SPEC/members/.quorate/3.1.20/etcd"
-    # The note on the hosts says it all: no state, no flag is needed.
+    # The marker files on the hosts are enough, with no state directory or flag.
     mv "$SPEC/.quorate" "$WORK/state"
     run_expect 0 quorate rollback -auto-approve -var release=3.2.32
     rm -rf "$SPEC/.quorate"
@@ -54,7 +53,7 @@ finished() {
   no_notes
 }
 
-# turn NOTES PLACE...: see killed_at
+# turn MARKERS POINT...: see killed_at for POINT.
 turn() {
   local notes=$1 stopped
   shift
@@ -68,22 +67,22 @@ turn() {
   nothing_left 3.1.20
 }
 
-# The host starts a member by itself (a reboot) while data is replaced: what ran
-# on its copy is not taken for the copy any more.
+# A host reboots and starts its member while data is being replaced. Data that a member has run on no longer counts as a
+# copy of the point.
 a_member_came_up_by_itself() {
   local stopped
-  say "killed, and a member that was put back came up by itself"
+  say "killed, and a rolled-back member was restarted by its host"
   begin_sequence v3
   run_expect 0 quorate apply -auto-approve -var release=3.2.32
   stopped=$(last_stop)
   killed_at 3 outcome replace-binary
-  # One that is not of the first quorum: with its vote the second longest log could win.
+  # Pick a member outside the first quorum, whose vote could let the second-longest log win.
   local note=$SPEC/members/m1/data.quorate-replacing member phase
   member=$(jq -r '.then[0]' "$note")
   phase=$(jq -r .phase "$note")
-  [[ $phase != joining ]] || fail "the rollback was too quick to be killed in time"
+  [[ $phase != joining ]] || fail "the rollback got too far before it was killed"
   start_by_hand "$member"
-  wait_for 20 "it writes into its data" newer_than_its_point "$member"
+  wait_for 20 "the member writes to its data" newer_than_its_point "$member"
   finished notes
   assert_contains "$(find "$SPEC/members/$member" -maxdepth 1 -name 'data.quorate-replaced-*.2')" .2
   nothing_lost_before "$stopped" v3
@@ -99,12 +98,12 @@ use_process_spec cut 'soak = "300ms"' 'verify = "hash"'
 apply 3.1.20
 put_data_v3
 turn none 1 outcome ready-data
-# (The simulation kills it at every line.)
+# The simulation covers every line.
 case $((RANDOM % 2)) in
   0) turn notes 1 outcome replace-data ;;
   1) turn notes 1 outcome start-together ;;
 esac
 turn notes $((RANDOM % 2 + 2)) outcome mark-replacement
-# Line 20 tells that the notes are on all hosts.
+# By line 20, all hosts have their marker files.
 turn notes $((RANDOM % 15 + 20))
 a_member_came_up_by_itself

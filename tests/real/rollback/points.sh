@@ -1,9 +1,8 @@
 #!/usr/bin/env bash
-# After completion: all members go back to their rollback points, while a client
-# writes on. What was acknowledged before the last copy is on every member, all
-# members hold the same, and the cluster goes up and back again.
-# Started in another order, acknowledged writes are gone: that is shown as well.
-# QUORATE_REPEAT: how often, by default once.
+# After a completed upgrade, all members roll back to their rollback points while a client keeps writing. Every member
+# has all writes that were acknowledged before the last copy, all members have the same data, and the cluster can be
+# upgraded and rolled back again. Also shows that starting the members in another order loses acknowledged writes.
+# QUORATE_REPEAT sets the number of cycles (default 1).
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
@@ -18,7 +17,7 @@ up_and_back() {
   begin_sequence "$api"
   run_expect 0 quorate apply -auto-approve -var "release=$to"
   stopped=$(last_stop)
-  # Later writes, which will be gone, on members of the new version.
+  # Wait for later writes on the new version, which the rollback will discard.
   wait_for 20 "some writes after completion" written_since "$stopped"
   run_expect 1 quorate rollback -auto-approve -var "release=$to"
   assert_contains "$OUT" " rollback -var release=$to -points -to=$from"
@@ -34,14 +33,14 @@ up_and_back() {
   members_hold_the_same "$api"
   nothing_lost_before "$stopped" "$api"
   lost=$(comm -23 <(cut -d' ' -f1 "$WORK/seq" | sort) <(sequence_of m1 "$api") | wc -l)
-  [[ $lost -gt 0 ]] || fail "nothing was lost at all: was anything put back?"
+  [[ $lost -gt 0 ]] || fail "no write was lost, so the data was probably not rolled back"
   no_notes
   echo "note: all stopped within $(jq -r 'select(.entry == "outcome" and .effect.effect == "stop-all") | .took_ms' "$(journal)") ms"
-  # 2.x logs whole seconds only, and never hands over.
+  # 2.x logs only whole seconds, and never transfers leadership.
   [[ $api == v2 ]] || leader_stopped_last
 }
 
-# Asked together with the others, a leader would try for seconds to hand over to one of them.
+# A leader that is stopped together with the others would spend seconds trying to transfer leadership.
 leader_stopped_last() {
   local member led at ended leaders=0 asked='' others=''
   for member in m1 m2 m3; do
@@ -56,10 +55,10 @@ leader_stopped_last() {
       others=$ended
     fi
   done
-  # One that has noticed that it is alone has stepped down, and hands over nothing.
+  # A leader that noticed that it is alone has stepped down, and transfers nothing.
   [[ $leaders != 0 ]] || return 0
-  assert_eq "$leaders" 1 "members that led when all were stopped"
-  [[ $asked > $others ]] || fail "the leader was asked to stop at $asked, and the last of the others ended at $others"
+  assert_eq "$leaders" 1 "leaders when all members were stopped"
+  [[ $asked > $others ]] || fail "the leader was signaled at $asked, before the last follower exited at $others"
 }
 written_since() { [[ $(awk -v since="$1" '$2 > since' "$WORK/seq" | wc -l) -gt 20 ]]; }
 
@@ -69,18 +68,18 @@ cycles() {
   use_process_spec "points${1//./}" 'v2_settle = "0s"' 'soak = "300ms"' 'verify = "hash"'
   apply "$1"
   for ((turn = 1; turn <= ${QUORATE_REPEAT:-1}; turn++)); do
-    say "$1 <- $2, turn $turn"
+    say "$1 <- $2, cycle $turn"
     up_and_back "$1" "$2" "$3"
   done
-  # Had each effect taken ten minutes, the next plan would say hours.
+  # If each effect had taken ten minutes, the next plan would estimate hours.
   sed -i 's/"took_ms":[0-9]*/"took_ms":600000/' "$SPEC"/.quorate/runs/*/journal.jsonl
   assert_contains "$(quorate plan -json -var "release=$2" | jq -r .plan.summary.estimate)" h
-  # Without any state: the points on the hosts are enough.
+  # The points on the hosts are enough, without any state.
   run_expect 0 quorate apply -auto-approve -var "release=$2"
   rm -rf "$SPEC/.quorate/runs" "$SPEC/.quorate/backups"
   run_expect 1 quorate rollback -auto-approve -var "release=$2"
   assert_contains "$OUT" "the state has no backup from before"
-  # One point was run on, or is gone: then there is no such way any more.
+  # If one point was modified or removed, this rollback is no longer possible.
   local point
   point=$(find "$SPEC/members/m2" -maxdepth 1 -name "data.quorate-*-v$1" | sort | tail -n 1)
   find "$SPEC/members/m2" -maxdepth 1 -name "data.quorate-*-v$1" ! -path "$point" -exec rm -r {} +
@@ -94,10 +93,9 @@ cycles() {
   "$TESTS/cluster/stop" "$SPEC"
 }
 
-# Any other order, by hand: all copies put back, and a quorum of the older ones is
-# up first. They elect one of themselves, and what only the newest copy has is
-# gone, though it was acknowledged before that copy was taken. (Started all at
-# once, who wins is left to chance: then members may differ and all be healthy.)
+# Tries another order manually: restore all copies, and start a quorum of the older ones first. They elect a leader
+# among themselves, and writes that only the newest copy has are lost, although they were acknowledged before that copy
+# was taken. If all start at once, the winner is random, and members can differ while all report healthy.
 another_order() {
   local member newest older=() acknowledged stopped
   use_process_spec order 'v2_settle = "0s"' 'soak = "2s"' 'verify = "hash"'
@@ -116,13 +114,13 @@ another_order() {
     mv "$SPEC/members/$member/etcd.old" "$SPEC/members/$member/etcd"
   done
   for member in "${older[@]}"; do start_by_hand "$member"; done
-  for member in "${older[@]}"; do wait_for 20 "$member answers" answers "$member"; done
+  for member in "${older[@]}"; do wait_for 20 "$member responds" answers "$member"; done
   acknowledged=$(awk -v before="$stopped" '$2 < before' "$WORK/seq" | wc -l)
   for member in "${older[@]}"; do
     [[ $(sequence_of "$member" v2 | wc -l) -lt $acknowledged ]] ||
-      fail "$member has all $acknowledged keys though the newest copy was not started: is the one safe order still needed?"
+      fail "$member has all $acknowledged keys although the newest copy was not started; is the start order still needed?"
   done
-  echo "note: another order: $acknowledged keys acknowledged before the last copy, $(sequence_of "${older[0]}" v2 | wc -l) are there"
+  echo "note: another order: $acknowledged keys acknowledged before the last copy, $(sequence_of "${older[0]}" v2 | wc -l) remain"
   "$TESTS/cluster/stop" "$SPEC"
 }
 

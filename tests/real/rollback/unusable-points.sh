@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
-# Rollback points that make no cluster together are refused, and nobody is stopped: one
-# that lacks its log, those from before a restore, which made another cluster, and those
-# of what an earlier rollback gave up.
+# Rollback points that cannot form a cluster together are refused before any member is stopped: a point without its WAL,
+# points from before a restore (which created a different cluster), and points that an earlier rollback abandoned.
 # suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
@@ -10,7 +9,7 @@
 # shellcheck source=tests/specs/restore.sh
 . "$TESTS/specs/restore.sh"
 
-# refused_points WORDS [TO NOW]
+# refused_points TEXT [TO CURRENT]
 refused_points() {
   local before
   before=$(running)
@@ -26,7 +25,7 @@ put_data_v3
 apply 3.2.32
 backup=$(quorate backup list -json -var release=3.2.32 | jq -r '.backups[-1].id')
 
-say "a point that lacks its log"
+say "a point without its WAL"
 point=$(find "$SPEC/members/m2" -maxdepth 1 -type d -name 'data.quorate-*-v3.1.20')
 mv "$point/member/wal" "$WORK/wal"
 refused_points "it had"
@@ -39,7 +38,7 @@ run_expect 1 quorate rollback -auto-approve -var release=3.2.32 -json
 assert_eq "$(json "$WORK/OUT" '.points_missing | length')" 3 "members without a point of this cluster"
 "$TESTS/cluster/stop" "$SPEC"
 
-say "points of what was given up"
+say "abandoned points"
 use_process_spec forked 'soak = "0s"' 'verify = "hash"'
 apply 3.1.20
 put_data_v3
@@ -48,10 +47,10 @@ write_after_v3
 apply 3.3.27
 notes=("$SPEC"/members/*/data.quorate-*-v3.2.32.json)
 assert_eq "$(jq -s '[length, (map(.member_id) | unique | length), (map(.listed | length) | add)] | @csv' -r "${notes[@]}")" "3,3,9" \
-  "who the points are of, and who else was there"
+  "the points' member ids and member lists"
 run_expect 0 quorate rollback -points -to 3.2.32 -auto-approve -var release=3.2.32
 run_expect 0 quorate rollback -points -to 3.1.20 -auto-approve -var release=3.1.20
-assert_eq "$(jq -s 'map(select(.given_up)) | length' "${notes[@]}")" 3 "points that are noted as given up"
+assert_eq "$(jq -s 'map(select(.given_up)) | length' "${notes[@]}")" 3 "points marked as abandoned"
 apply 3.2.32
 sed -i 's/^  backup {/  rollback_points { enabled = false }\n  backup {/' "$SPEC/cluster.hcl"
 apply 3.3.27

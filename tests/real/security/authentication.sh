@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
-# Authentication: who is not let in is refused before anything is done, and told what is missing; as a user who may, a
-# cluster is upgraded while a client writes, its backup is restored on trial, and the password is nowhere.
-# shellcheck disable=SC2016 # backquotes of messages
+# Authentication. A client without access is refused before anything is done, and the error says what is missing. With
+# an authorized user, the cluster is upgraded while a client writes, its backup passes a test restore, and the password
+# appears nowhere.
+# shellcheck disable=SC2016 # backticks in expected messages
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
@@ -14,7 +15,7 @@ PASSWORD=pw-6f1d0c93ab274e58
 export QUORATE_VAR_password=$PASSWORD QUORATE_LOG=trace
 printf 'user = "root:%s"\n' "$PASSWORD" >"$WORK/curl-root"
 
-# declare_client LINE...: what the `client` block says from now on; without lines there is none.
+# declare_client LINE...: replaces the `client` block, or removes it if there are no lines.
 declare_client() {
   sed -i '/^  client {/,/^  }/d' "$SPEC/cluster.hcl"
   printf 'variable "password" {\n  type = string\n  sensitive = true\n}\n' >"$SPEC/password.hcl"
@@ -24,8 +25,8 @@ declare_client() {
 }
 declare_user() { declare_client "user = \"$1\"" "password = ${2:-var.password}"; }
 
-# ctl VERSION ARG...: etcdctl of that version, as $CTL_USER (USER:PASSWORD), by its environment: a list of
-# processes must not show it; by TLS with the certificate of $CTL_CERT.
+# ctl VERSION ARG...: runs that version's etcdctl as $CTL_USER (USER:PASSWORD), passed in the environment to keep it out
+# of the process list. Uses TLS with the certificate $CTL_CERT, if that is set.
 ctl() (
   local urls tls=()
   urls=$(endpoints)
@@ -38,7 +39,7 @@ ctl() (
 )
 CTL_USER='' CTL_CERT=''
 
-# ctl_each VERSION: a command on each line of stdin.
+# ctl_each VERSION: runs one etcdctl command for each line of stdin.
 ctl_each() {
   local line
   while read -r line; do
@@ -47,7 +48,7 @@ ctl_each() {
   done
 }
 
-# turn_on VERSION: root; and ann, who may read and write some keys, and nothing else.
+# turn_on VERSION: enables authentication with the users root and ann, who can only read and write some keys.
 turn_on() {
   ctl_each "$1" <<COMMANDS
 role add root
@@ -64,7 +65,7 @@ COMMANDS
 
 data() { ctl "$1" get --prefix data/ -w json | jq -cS '[.kvs[] | [.key, .value, .mod_revision, .lease]]'; }
 
-# write_on VERSION: puts keys of its own until told to stop. What was acknowledged is in $WORK/acknowledged.
+# write_on VERSION: writes keys until it is told to stop, and lists the acknowledged ones in $WORK/acknowledged.
 write_on() {
   local number=0 tick
   exec {tick}<> <(:)
@@ -75,10 +76,10 @@ write_on() {
   done
 }
 
-# keep NAME: what the last command said.
+# keep NAME: saves the output of the last command.
 keep() { cat "$WORK/OUT" "$WORK/ERR" >"$WORK/said/$1"; }
 
-# nowhere WHERE...: the password is in none of these; but for the data directories of members, which are etcd's own.
+# nowhere PATH...: checks that the password is not in these paths, except in etcd's own data directories.
 nowhere() {
   local found
   found=$(grep -rlaF --exclude-dir='data*' "$PASSWORD" "$@" || true)
@@ -89,14 +90,14 @@ with_a_user() {
   local before writer watcher
   use_process_spec v31
   declare_user root
-  # Authentication is off: nobody logs in.
+  # Authentication is still off, so quorate does not log in.
   apply 3.1.20
   put_data_v3
   turn_on 3.1.20
   before=$(data 3.1.20)
   assert_contains "$before" '["'
 
-  say "who is not let in"
+  say "unauthorized clients"
   declare_client
   refused 3.2.32 let-in m1 Range "denied to a client without a user" 'set `user` and `password` in the `client` block'
   declare_user nobody
@@ -111,7 +112,7 @@ with_a_user() {
   assert_contains "$OUT$ERR" 'etcdctl user grant-role ann root'
   keep refused
 
-  say "imported by a user who is"
+  say "import as an authorized user"
   run_expect 1 "$QUORATE" import "-process=$SPEC/members" "-out=$WORK/imported/cluster.hcl"
   assert_contains "$ERR" "import again with -etcd-user=root"
   run_expect 1 "$QUORATE" import "-process=$SPEC/members" -etcd-user=root "-out=$WORK/imported/cluster.hcl"
@@ -122,7 +123,7 @@ with_a_user() {
   unset QUORATE_VAR_etcd_password
   nowhere "$WORK/imported"
 
-  say "who is: a password from a file, a saved plan, a client that writes"
+  say "an authorized user, with a password file, a saved plan and a writing client"
   declare_user root "chomp(file(\"$WORK/password\"))"
   write_on 3.1.20 &
   writer=$!
@@ -151,36 +152,36 @@ with_a_user() {
   nowhere "$WORK/said" "$SPEC/.quorate" "$SPEC/members"
 }
 
-# Every key that was acknowledged is there.
+# Checks that every acknowledged key is present.
 written() {
   [[ $(wc -l <"$WORK/acknowledged") -gt 10 ]] || fail "only $(wc -l <"$WORK/acknowledged") writes were acknowledged"
   ctl 3.2.32 get --prefix written/ --keys-only | sed '/^$/d' | sort >"$WORK/there"
-  assert_eq "$(sort "$WORK/acknowledged" | comm -23 - "$WORK/there")" "" "acknowledged writes that are lost"
+  assert_eq "$(sort "$WORK/acknowledged" | comm -23 - "$WORK/there")" "" "lost acknowledged writes"
   echo "note: $(wc -l <"$WORK/acknowledged") writes acknowledged, none lost"
 }
 
-# By HashKV from 3.3 on, and tokens that a restart forgets; then the rung on which nobody may change users.
+# Covers HashKV (3.3 and later), tokens that a restart invalidates, and the rung during which users must not change.
 several_rungs() {
   local before member newer older
   before=$(data 3.2.32)
   apply 3.4.23
   assert_eq "$(data 3.4.23)" "$before" "data"
-  # All keys to ann: what is left is what takes the role root.
+  # Give ann all keys, so that only the calls that need the root role still fail.
   ctl 3.4.23 role grant-permission all readwrite --prefix '' >"$WORK/ctl-out" || fail "etcdctl role: $(cat "$WORK/ctl")"
   declare_user ann
   refused 3.5.33 let-in 'Snapshot: denied to user "ann"' 'etcdctl user grant-role ann root'
   declare_user root
   refused 3.5.33 auth-frozen-3.5 "authentication is enabled"
-  # The members' logs begin anew: tokens of before are worse than none.
+  # A restore restarts the members' logs, so an old token is worse than none.
   backup_now 3.4.23
   ctl_each 3.4.23 <<<"put data/1 overwritten"
   restore 3.4.23
   assert_eq "$(data 3.4.23)" "$before" "data"
-  # Nobody changes users meanwhile, and the spec says so.
+  # The spec declares that users will not change during the upgrade.
   sed -i 's/^  rollout {/&\n    users = "frozen"/' "$SPEC/cluster.hcl"
   run_expect 0 quorate apply -auto-approve -var release=3.5.33 -var hold_before=no-return
   assert_contains "$OUT" 'by users = "frozen"'
-  # Somebody does.
+  # A user is added anyway.
   for member in m1 m2 m3; do
     if curl -fsS -m 5 "$(endpoint "$member")/version" | grep -F 3.5.33 >/dev/null; then newer=$member; else older=$member; fi
   done
@@ -191,7 +192,7 @@ several_rungs() {
   assert_eq "$(data 3.5.33)" "$before" "data"
 }
 
-# Since 2026 a member says nothing at all to whom it does not know.
+# Releases since 2026 reject every request from an unauthenticated client.
 closed_members() {
   use_process_spec v35
   declare_user root
@@ -206,7 +207,7 @@ closed_members() {
   run_expect 2 quorate plan -detailed-exitcode -var release=3.6.14
 }
 
-# A certificate whose common name is a user's. 3.2 looks at that alone, 3.3 at user and password first.
+# Authenticates by a certificate's common name. 3.2 uses only that, and 3.3 prefers a user and password.
 by_certificate() {
   local client=("ca   = file(\"$WORK/pki/ca.crt\")" "cert = file(\"$WORK/pki/client.crt\")" "key  = file(\"$WORK/pki/client.key\")")
   "$TESTS/tools/pki" "$WORK/pki" m:127.0.0.1
@@ -215,7 +216,7 @@ by_certificate() {
   sed -i 's|client_url = "http:|client_url = "https:|' "$SPEC/cluster.hcl"
   declare_client "${client[@]}"
   apply 3.2.32
-  # The certificate of the members names m: who it is administered by.
+  # The members' certificate has the common name m, which the test uses as the administrator.
   CTL_USER='' CTL_CERT=$WORK/pki/m/server
   ctl_each 3.2.32 <<COMMANDS
 put data/a 1
@@ -242,7 +243,7 @@ COMMANDS
   assert_eq "$(data 3.4.23 | jq length)" 1 "keys"
 }
 
-# The v2 API: HTTP Basic. Guests may do nothing.
+# The v2 API uses HTTP Basic authentication. The guest role has no permissions here.
 by_the_v2_api() {
   local before url
   use_process_spec v21
@@ -269,7 +270,7 @@ by_the_v2_api() {
   apply 2.3.8
   at_version 2.3.8
   assert_eq "$(data_v2 "$url")" "$before" "v2 data"
-  # A cluster is made of the backup, and changes of its members take the role root.
+  # The restore assembles a cluster from the backup, and membership changes need the root role.
   backup_now 2.3.8
   curl -fsS -m 5 "${CURL_TLS[@]}" -o "$WORK/v2" -X PUT -d value=overwritten "$url/v2/keys/data/dir%201/key"
   restore 2.3.8
@@ -283,15 +284,15 @@ set_v2() {
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 2.1.1 2.2.5 2.3.8 3.1.20 3.2.32 3.3.27 3.4.23 3.5.33 3.6.14
 mkdir "$WORK/said"
-# The search itself finds what is there.
+# Check that the search can find the password.
 printf '%s\n' "$PASSWORD" >"$WORK/password"
-grep -qaF "$PASSWORD" "$WORK/password" || fail "the search would find nothing"
+grep -qaF "$PASSWORD" "$WORK/password" || fail "the search does not find the password"
 say "user and password: 3.1.20 -> 3.2.32"
 with_a_user
 rest_only_in_full_suite
 say "3.2.32 -> 3.3.27 -> 3.4.23 -> 3.5.33"
 several_rungs
-say "members of 3.5.33"
+say "3.5.33 members"
 closed_members
 say "certificates: 3.2.32 -> 3.3.27 -> 3.4.23"
 by_certificate

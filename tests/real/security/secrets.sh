@@ -1,8 +1,7 @@
 #!/usr/bin/env bash
-# No secret leaks: a client key that the spec reads from a file, a sensitive
-# variable, a token in the environment. They are in no plan file, journal, state,
-# backup, log (at the most talkative level), error or process list; and what
-# quorate starts gets nothing of its environment.
+# Checks that no secret leaks: a client key that the spec reads from a file, a sensitive variable, or a token in the
+# environment. They must not appear in any plan file, journal, state, backup, log (at trace level), error or process
+# list. Processes that quorate starts do not inherit its environment.
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh
@@ -12,7 +11,7 @@ TOKEN=tok-4d9f1c7e2b8a6035
 VALUE=sensitive-value-77e1c0
 export QUORATE_LOG=trace SOME_TOKEN=$TOKEN QUORATE_VAR_password=$VALUE
 
-# A cluster with TLS; the client's certificate and key are read on the controller.
+# A cluster with TLS, whose client certificate and key are read on the controller.
 use_tls_spec() {
   "$TESTS/tools/pki" "$WORK/pki" m:127.0.0.1
   use_process_spec tls \
@@ -32,14 +31,14 @@ variable "password" {
 SPEC
 }
 
-# secret_free WHERE...: none of the planted secrets is in these files and folders.
+# secret_free PATH...: checks that none of the planted secrets is in these files and directories.
 secret_free() {
   local found
   found=$(grep -rlaF -f "$WORK/secrets" "$@" || true)
   [[ -z $found ]] || fail "a secret is in: $found: $(grep -roaF -f "$WORK/secrets" "$@" | head -n 3 | cut -c1-200)"
 }
 
-# said NAME STATUS CMD...: keeps all that it says.
+# said NAME STATUS CMD...: runs CMD and saves all its output.
 said() {
   local name=$1 status=$2
   shift 2
@@ -52,10 +51,10 @@ mkdir "$WORK/said"
 use_tls_spec
 sed '/-----/d' "$WORK/pki/client.key" >"$WORK/secrets"
 printf '%s\n' "$TOKEN" "$VALUE" >>"$WORK/secrets"
-# The check itself finds what is there.
-grep -qaF -f "$WORK/secrets" "$WORK/pki/client.key" || fail "the check would find nothing"
+# Check that the search can find a secret.
+grep -qaF -f "$WORK/secrets" "$WORK/pki/client.key" || fail "the search does not find the secret"
 
-# Nobody has said that this is a secret: by what it is used for, it is one.
+# These values are not declared sensitive, but their use makes them secrets.
 PLAIN=plainly-given-5c1e
 QUERY=signature-of-a-mirror-90ab
 printf '%s\n' "$PLAIN" "$QUERY" >>"$WORK/secrets"
@@ -63,14 +62,14 @@ use_undeclared_secrets() {
   use_process_spec undeclared 'soak = "0s"' 'verify = "hash"' 'hold_before = "no-return"'
   sed -i -e 's|^  connection "local" {}|&\n\n  client {\n    user     = "root"\n    password = var.pw\n  }|' \
     -e "s|\.tar\.gz\"|.tar.gz?token=$QUERY\"|" "$SPEC/cluster.hcl"
-  grep -q "token=$QUERY" "$SPEC/cluster.hcl" || fail "the spec has no such URL"
+  grep -q "token=$QUERY" "$SPEC/cluster.hcl" || fail "the token was not added to the spec"
   echo 'variable "pw" {}' >"$SPEC/secret.hcl"
 }
 
 watch_processes "$WORK/said/processes" &
 on_exit end_process $!
 on_exit touch "$WORK/enough"
-say "create, plan, apply a saved plan, look at all of it"
+say "create, plan, apply a saved plan, and inspect everything"
 said create 0 quorate apply -auto-approve -var release=3.1.20
 said plan 0 quorate plan "-out=$WORK/said/saved" -var release=3.2.32
 said show 0 "$QUORATE" show -json "$WORK/said/saved"
@@ -81,13 +80,13 @@ said backup 0 quorate backup -json -var release=3.2.32
 run=$(basename "$(dirname "$(journal)")")
 said runs 0 quorate runs show "$run" -json -var release=3.2.32
 said clean 0 quorate clean -dry-run -var release=3.2.32
-grep -q TRACE "$WORK/said/"* || grep -q DEBUG "$WORK/said/"* || echo "note: nothing is logged"
+grep -q TRACE "$WORK/said/"* || grep -q DEBUG "$WORK/said/"* || echo "note: nothing was logged"
 
 say "errors"
 said short 1 env QUORATE_VAR_password= "$QUORATE" -chdir="$SPEC" plan -var release=3.2.32
 said wrong_type 1 quorate plan -var release=3.2.32 -var "soak=$VALUE x" -var "password=$VALUE"
-# The value of -soak is no secret to the spec: it may be quoted, and is taken out here.
-# (By the shell itself: another program would have it on its command line.)
+# `soak` is not a sensitive variable, so the error may quote its value. Remove it with a shell builtin, because another
+# program would have it on its command line.
 wrong_type=$(<"$WORK/said/wrong_type")
 printf '%s\n' "${wrong_type//"$VALUE x"/}" >"$WORK/said/wrong_type"
 said no_name 1 quorate plan -var release=3.2.32 -var "$TOKEN"
@@ -97,7 +96,7 @@ sed -i "s|pki/client.key|broken.key|" "$SPEC/cluster.hcl"
 said broken_key 1 quorate plan -var release=3.2.32
 first=$SPEC
 
-say "a password that was not declared as a secret, and a token in a URL"
+say "a password that is not declared sensitive, and a token in a URL"
 use_undeclared_secrets
 said undeclared_create 0 quorate apply -auto-approve -var release=3.1.20 -var "pw=$PLAIN"
 said undeclared_plan 0 quorate plan "-out=$WORK/said/undeclared" -var release=3.2.32 -var "pw=$PLAIN"
@@ -105,7 +104,7 @@ said undeclared_json 0 quorate plan -json -var release=3.2.32 -var "pw=$PLAIN"
 said undeclared_apply 0 quorate apply "$WORK/said/undeclared" -var release=3.2.32 -var "pw=$PLAIN"
 assert_contains "$(cat "$WORK/said/undeclared_apply")" "-var pw as given"
 
-say "secrets in the environment of a member, which etcd writes into its log"
+say "secrets in a member's environment, which etcd logs"
 run_expect 0 quorate rollback -auto-approve -var release=3.1.20 -var "pw=$PLAIN"
 end_by_hand m1
 printf '%s\n' "ETCD_ROOT_PASSWORD=$TOKEN" "ETCD_DISCOVERY_PROXY=http://me:$VALUE@proxy" >>"$SPEC/members/m1/env"
@@ -114,13 +113,13 @@ grep -qaF -f "$WORK/secrets" "/proc/$(pid_of m1)/environ" || fail "m1 did not ge
 end_by_hand m1
 echo --listen-peer-urls=http://192.0.2.1:1 >>"$SPEC/members/m1/args"
 said failed_start 1 quorate apply -auto-approve -var release=3.1.20 -var "pw=$PLAIN"
-grep -qF 'ETCD_ROOT_PASSWORD=(hidden)' "$(journal)" || fail "the journal does not hold that line of the log"
+grep -qF 'ETCD_ROOT_PASSWORD=(hidden)' "$(journal)" || fail "the journal does not contain the redacted log line"
 rm "$SPEC"/members/m1/{env,log}
 touch "$WORK/enough"
 
 processes_watched "$WORK/said/processes"
-# This test itself has -var arguments with secrets in them, on quorate's own command line: those are the caller's.
-# So are its own changes of the spec.
+# Exclude the command lines where the test itself passes secrets: its -var arguments to quorate, and its edits of the
+# spec.
 grep -vF -e "-var $TOKEN" -e "password=$VALUE" -e "-var pw=$PLAIN" -e "|.tar.gz?token=$QUERY" -e "grep -q token=$QUERY" \
   "$WORK/said/processes" >"$WORK/processes"
 mv "$WORK/processes" "$WORK/said/processes"
@@ -128,4 +127,4 @@ secret_free "$WORK/said" "$SPEC/.quorate" "$SPEC/members" "$first/.quorate" "$fi
 for pid in $(running | cut -d' ' -f1); do
   if grep -aF -f "$WORK/secrets" "/proc/$pid/environ" "/proc/$pid/cmdline"; then fail "a secret is in process $pid"; fi
 done
-assert_eq "$(find "$SPEC/.quorate" "$WORK/said/saved" -perm /077 | wc -l)" 0 "files that others may read"
+assert_eq "$(find "$SPEC/.quorate" "$WORK/said/saved" -perm /077 | wc -l)" 0 "files that others can read"

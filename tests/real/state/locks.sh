@@ -9,14 +9,14 @@
 . "$TESTS/specs/lib.sh"
 
 begin_apply() { in_background apply -auto-approve -var "release=$1"; }
-# until_a_stop: until the run in the background has stopped a member.
+# Waits until the background run has stopped a member.
 until_a_stop() { journal_reaches "$RUN" 1 "$(entry_of outcome stop)"; }
 all_answer() {
   local member
-  for member in m1 m2 m3; do wait_for 20 "$member answers" answers "$member"; done
+  for member in m1 m2 m3; do wait_for 20 "$member responds" answers "$member"; done
 }
 
-# refused_by_lock WORD...: an apply is refused at once, and says each word.
+# refused_by_lock WORD...: checks that an apply is refused immediately and prints each WORD.
 refused_by_lock() {
   local word
   run_expect 1 quorate apply -auto-approve -var release=3.2.32
@@ -25,7 +25,7 @@ refused_by_lock() {
   done
 }
 
-# The same cluster, by another spec with a state of its own.
+# Declares the same cluster in another spec with its own state directory.
 use_other_state() {
   OTHER=$WORK/other
   mkdir -p "$OTHER"
@@ -42,7 +42,7 @@ a_second_apply() {
   assert_contains "$ERR" "the state is in use"
   run_expect 1 quorate unlock -var release=3.2.32
   assert_contains "$ERR" "the holder of the lock lives"
-  # Who only looks needs no lock.
+  # Read-only commands need no lock.
   run_expect 0 quorate runs -var release=3.2.32
   assert_contains "$OUT" "goes on right now"
   run_expect 0 quorate backup list -var release=3.2.32
@@ -55,7 +55,7 @@ a_second_apply() {
 after_kill() {
   local dead
   dead=$(basename "$(dirname "$(journal)")")
-  # At once, from the other state: the lock on the host is gone as well.
+  # An apply from the other state directory works immediately, because the host lock is gone too.
   from_other run_expect 0 quorate apply -auto-approve -var release=3.2.32
   assert_contains "$OUT" "Done in"
   assert_eq "$(find "$SPEC/members/.quorate" -name '*.lock*' | wc -l)" 0 "locks left on the host"
@@ -64,7 +64,7 @@ after_kill() {
   run_expect 0 quorate runs show -json "$dead" -var release=3.2.32
   assert_eq "$(json "$WORK/OUT" '.run.state')" died "state of the killed run"
   assert_eq "$(json "$WORK/OUT" '.journal[0].entry')" run-started "its first line"
-  # Who takes over the state is told of whom.
+  # The next run in the first state directory reports the previous holder.
   run_expect 0 quorate apply -auto-approve -var release=3.2.32
   assert_contains "$ERR" "ended without giving the state back"
 }
@@ -88,7 +88,7 @@ records_of_others() {
   assert_contains "$OUT" "nothing to unlock"
 }
 
-# Who has the lock's file open on the host.
+# Prints the processes that have the host's lock file open.
 lock_holders() {
   { find /proc -maxdepth 3 -path '/proc/[0-9]*/fd/*' -lname "$SPEC/members/.quorate/members.lock" 2>/dev/null || true; } |
     cut -d/ -f3 | sort -u
@@ -103,11 +103,11 @@ kill_holder() {
 a_lost_lock() {
   begin_apply "$1"
   until_a_stop
-  wait_for 10 "somebody holds the lock, and is killed" kill_holder
+  wait_for 10 "the lock holder is found and killed" kill_holder
   run_ended 1
   assert_contains "$(cat "$WORK/run")" "is lost"
   assert_eq "$(jq -r 'select(.entry == "lock-lost") | .entry' "$(journal)")" lock-lost "the journal's entry"
-  # One member was in hand, and is up again; no other was stopped.
+  # The current member is up again, and no other was stopped.
   assert_eq "$(jq -r 'select(.entry == "outcome" and .effect.operation.type == "stop") | .effect.member' "$(journal)" | wc -l)" 1 \
     "members stopped"
   all_answer
@@ -122,7 +122,7 @@ interrupted() {
 }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32
-# Long enough for all that is tried meanwhile.
+# The soak is long enough for everything that is tried during the run.
 use_process_spec locks 'soak = "6s"' 'verify = "hash"'
 use_other_state
 apply 3.1.20
@@ -134,7 +134,7 @@ say "after kill -9"
 after_kill
 stop_writer locks
 
-say "SIGHUP, a lost lock, and records of other machines"
+say "SIGHUP, a lost lock, and lock records from other machines"
 "$TESTS/cluster/stop" "$SPEC"
 use_process_spec lost 'verify = "hash"'
 use_other_state
@@ -144,8 +144,8 @@ records_of_others
 interrupted 3.2.32 HUP 129
 a_lost_lock 3.2.32
 
-say "nobody reads"
+say "closed standard output"
 quorate apply -auto-approve -var release=3.2.32 2>&1 | head -n 1 >"$WORK/head"
-[[ ${PIPESTATUS[0]} == 0 ]] || fail "apply with its output closed"
+[[ ${PIPESTATUS[0]} == 0 ]] || fail "apply failed when its output was closed"
 nothing_left 3.2.32
 stop_writer lost

@@ -1,8 +1,7 @@
 #!/usr/bin/env bash
-# What quorate keeps: backups listed, verified, pruned but for those that a run
-# may still need; runs told step by step, also of a damaged journal; what was left
-# on hosts cleaned; all of it private. A full disk stops a run before its first
-# effect, and never in the middle of one.
+# Tests what quorate stores. Backups are listed, verified and pruned, except those that a run may still need. Runs are
+# shown step by step, even from a damaged journal. Leftovers on hosts are cleaned, and all files are private. A full
+# disk stops a run before its first effect, never in the middle.
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh
@@ -15,19 +14,19 @@ backup_ids() { q 0 backup list -json && json "$WORK/OUT" '.backups[].id'; }
 backups_are_kept_and_pruned() {
   local upgrade ids victim
   for _ in 1 2 3; do run_expect 0 quorate backup -var release=3.1.20; done
-  assert_eq "$(backup_ids | wc -l)" 2 "backups by keep = 2"
+  assert_eq "$(backup_ids | wc -l)" 2 "backups with keep = 2"
   apply 3.2.32
   upgrade=$(newest_run)
-  # To start a member that died takes no way back away.
+  # Restarting a dead member does not invalidate the upgrade's rollback.
   end_by_hand m2
   q 0 apply -auto-approve
   assert_contains "$OUT" "start m2"
   for _ in 1 2 3; do q 0 backup; done
   ids=$(backup_ids)
-  assert_eq "$(wc -l <<<"$ids")" 3 "the two newest, and the one of the upgrade"
+  assert_eq "$(wc -l <<<"$ids")" 3 "the two newest backups and that of the upgrade"
   assert_contains "$ids" "$upgrade"
   assert_eq "$(json "$WORK/OUT" ".backups[] | select(.id == \"$upgrade\") | .needed")" \
-    "the way back of the last run that changed the cluster" "why it stays"
+    "the way back of the last run that changed the cluster" "the reason for keeping it"
   q 0 backup list
   assert_contains "$OUT" "stays the way back of the last run"
   q 0 backup prune -dry-run
@@ -47,7 +46,7 @@ backups_are_kept_and_pruned() {
   assert_contains "$OUT" "BAD"
   q 1 backup verify all -json
   assert_eq "$(json "$WORK/OUT" '[.count, .bad] | @csv')" "2,1" "verified"
-  # Cut short it is still that backup, and says what is wrong with it.
+  # A truncated backup is still recognized, and reported as damaged.
   truncate -s -10 "$victim"
   q 1 backup verify "$upgrade"
   assert_contains "$OUT" "damaged"
@@ -71,17 +70,17 @@ runs_are_told() {
     '"run","ended","succeeded",true' "runs show -json"
   q 1 runs show 20260101T000000Z-none
   assert_contains "$ERR" "quorate -chdir=$SPEC runs"
-  # Torn, by a crash: read without it, and cut off by the next one who holds the lock.
+  # A last line that a crash left incomplete is ignored by readers, and truncated by the next lock holder.
   lines=$(wc -l <"$journal")
   cp "$journal" "$WORK/whole"
   truncate -s -9 "$journal"
   q 0 runs show "$UPGRADE"
   assert_contains "$OUT" "cut short by a crash"
   nothing_left 3.2.32
-  [[ -n $(tail -c 1 "$journal") ]] || fail "plan has changed a journal"
+  [[ -n $(tail -c 1 "$journal") ]] || fail "plan modified a journal"
   q 0 apply -auto-approve
-  assert_eq "$(wc -l <"$journal")" $((lines - 1)) "lines after the tail was cut"
-  # Garbage in the middle, a newer format, a copied folder: the place is named.
+  assert_eq "$(wc -l <"$journal")" $((lines - 1)) "lines after the tail was truncated"
+  # For garbage in the middle, a newer format or a copied directory, the error gives the location.
   sed '3s/.*/}{/' "$WORK/whole" >"$journal"
   q 1 runs show "$UPGRADE"
   assert_contains "$ERR" "journal.jsonl:3:"
@@ -95,27 +94,27 @@ runs_are_told() {
   cp -a "$SPEC/.quorate/runs/$UPGRADE" "$SPEC/.quorate/runs/$copy"
   q 1 runs show "$copy"
   assert_contains "$ERR" "this folder is a copy"
-  # None of that keeps anybody from working.
+  # None of that blocks an apply.
   q 0 apply -auto-approve
   rm -r "$SPEC/.quorate/runs/$copy"
 }
 
-# Before anything is done that a line announces, that line is on the disk.
+# A journal line is synced before the effect that it announces starts.
 on_the_disk_first() {
   if ! command -v strace >/dev/null; then
-    echo "note: no strace: whether the journal is on the disk in time was not looked at"
+    echo "note: strace is missing, so journal syncing was not checked"
     return
   fi
   run_expect 0 strace -f -qq -y -s 160 -e trace=write,fdatasync -o "$WORK/calls" "$QUORATE" "-chdir=$SPEC" backup -var release=3.2.32
   awk '!/journal.jsonl>/ { next }
-    announced { if (!/fdatasync/) { print "not on the disk: " announced; exit 1 } announced = ""; seen++ }
+    announced { if (!/fdatasync/) { print "not synced: " announced; exit 1 } announced = ""; seen++ }
     /write\(/ && /entry..:..(intent|run-ended)/ { announced = $0 }
-    END { if (seen < 2) { print seen + 0 " lines were looked at"; exit 1 } }' "$WORK/calls" || fail "the journal: $(grep -c . "$WORK/calls") calls"
+    END { if (seen < 2) { print seen + 0 " lines were checked"; exit 1 } }' "$WORK/calls" || fail "the journal: $(grep -c . "$WORK/calls") calls"
 }
 
 all_is_private() {
-  assert_eq "$(find "$SPEC/.quorate" -perm /077 | wc -l)" 0 "files that others may read: $(find "$SPEC/.quorate" -perm /077)"
-  assert_eq "$(stat -c %a "$SPEC/.quorate")" 700 "mode of the state"
+  assert_eq "$(find "$SPEC/.quorate" -perm /077 | wc -l)" 0 "files that others can read: $(find "$SPEC/.quorate" -perm /077)"
+  assert_eq "$(stat -c %a "$SPEC/.quorate")" 700 "mode of the state directory"
 }
 
 leftovers_go() {
@@ -145,7 +144,7 @@ leftovers_go() {
     assert_file "$stays"
   done
   q 0 clean -all -auto-approve -json
-  assert_eq "$(find "$SPEC/members" -maxdepth 2 -name 'data.quorate-*-v3.1.20*' ! -type l | wc -l)" 0 "rollback points, after -all"
+  assert_eq "$(find "$SPEC/members" -maxdepth 2 -name 'data.quorate-*-v3.1.20*' ! -type l | wc -l)" 0 "rollback points after -all"
   assert_eq "$(json "$WORK/OUT" '[.clean.removed[] | select(test("data.quorate-"))] | length')" 3 "rollback points in -json"
   assert_no_file "$store/3.1.20"
   for stays in "$store/2.3.8/etcd" "$store/notes" "$data.bak/x" "$data.quorate-of-somebody" "$WORK/precious/x"; do
@@ -158,7 +157,7 @@ leftovers_go() {
   end_process "$sleeper"
 }
 
-# What runs beside the members may be in the middle of an upgrade, and need the binary that was kept.
+# Another etcd in the same directory may be in the middle of an upgrade, and need the saved binary.
 another_cluster_in_the_folder() {
   local other=$SPEC/members/other
   mkdir -p "$other" "$SPEC/members/.quorate/3.0.17"
@@ -175,7 +174,7 @@ another_cluster_in_the_folder() {
 
 members() { running | grep -v '/[.]quorate/'; }
 
-# The state on a small disk of its own; backups elsewhere.
+# The state directory is on its own small disk, and backups go elsewhere.
 full_disk() {
   local before state=$WORK/small
   mkdir "$state"
@@ -193,7 +192,7 @@ full_disk() {
   assert_contains "$ERR" "Fix: make the state directory writable"
   assert_eq "$(running)" "$before" "processes after a refusal"
   rm "$state/fill"
-  # Room for a whole run is set aside when it begins: a disk that fills up after that stops nothing.
+  # A run reserves its disk space when it starts, so a disk that fills up later does not stop it.
   start_writer full "$(endpoints)"
   quorate apply -auto-approve -var release=3.2.32 >"$WORK/apply" 2>&1 </dev/null &
   local apply=$! status=0
@@ -226,5 +225,5 @@ if [[ $(id -u) == 0 ]]; then
   say "a full disk"
   full_disk
 else
-  echo "note: not root: no disk of its own to fill up"
+  echo "note: not root, so a full disk was not tested"
 fi

@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# The other ways to go: a backup on demand, a plan that is saved, shown and
-# applied; both guides, each from a saved plan.
+# Tests on-demand backups and plans that are saved, shown and applied. Runs the upgrades of both etcd guides from saved
+# plans.
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh
 . "$TESTS/specs/lib.sh"
 
-# backup_now: takes one, and its manifest is $MANIFEST.
+# Takes a backup, and sets $MANIFEST to its manifest.
 backup_now() {
   local version=$1 dir
   run_expect 0 quorate backup -json -var "release=$version"
@@ -15,7 +15,7 @@ backup_now() {
   MANIFEST=$(cat "$dir/manifest.json")
   BACKUP=$dir
   assert_contains "$(jq -r 'select(.type == "backup") | .backup.checks[]' "$WORK/OUT")" "trial restore"
-  assert_eq "$(find "$dir" -perm /077 | wc -l)" 0 "files of a backup that others may read"
+  assert_eq "$(find "$dir" -perm /077 | wc -l)" 0 "backup files that others can read"
 }
 
 backups_of_3_1() {
@@ -24,12 +24,12 @@ backups_of_3_1() {
   revision=$(etcdctl3 endpoint status -w json | jq -s '[.[][].Status.header.revision] | min')
   assert_file "$BACKUP/snapshot.db"
   assert_eq "$(jq '[.. | .revision? // empty] | max' <<<"$MANIFEST")" "$revision" "revision in the manifest"
-  # By etcd's own reading as well.
+  # Check it with etcd's own tool too.
   assert_eq "$(ETCDCTL_API=3 "$("$TESTS/fixtures/get" 3.2.32)/etcdctl" snapshot status -w json "$BACKUP/snapshot.db" |
     jq .revision)" "$revision" "revision in the snapshot"
-  # v2 keys are there as well, so there are two.
+  # The cluster also has v2 keys, so the backup has two parts.
   assert_file "$BACKUP/v2.tar.gz"
-  # Text says where it is.
+  # The text output gives the location.
   run_expect 0 quorate backup -var release=3.1.20
   assert_contains "$OUT" "$SPEC/.quorate/backups/"
 }
@@ -38,16 +38,16 @@ backups_of_2_1() {
   backup_now 2.1.1
   assert_file "$BACKUP/v2.tar.gz"
   assert_no_file "$BACKUP/snapshot.db"
-  # 2.x listens on TCP only: the way into its network is quorate itself.
+  # 2.x listens only on TCP, so quorate itself relays into its network namespace.
   if unshare -rn true 2>/dev/null; then
     assert_contains "$(jq -r '.checks[].result' <<<"$MANIFEST")" "restored in a network of its own"
   fi
 }
 
-# What was shown, up to the sum at its end.
+# Prints the plan's output up to its summary line.
 the_plan() { sed '/^Plan: /q' "$WORK/OUT"; }
 
-# json_of STATUS TYPE ARGS...: of each command, what it writes for programs; run_expect holds it against the schema.
+# json_of STATUS TYPE ARGS...: checks a command's JSON type. run_expect validates it against the schema.
 json_of() {
   local status=$1 type=$2
   shift 2
@@ -55,7 +55,7 @@ json_of() {
   assert_eq "$(jq -r .type "$WORK/OUT" | sort -u | grep -cxF -- "$type")" 1 "$* -json writes a $type"
 }
 
-# all_json VERSION: of whatever changes nothing, after an upgrade to it.
+# all_json VERSION: checks the JSON of every read-only command, after an upgrade to VERSION.
 all_json() {
   local var=release=$1 run
   json_of 0 runs runs -var "$var"
@@ -85,14 +85,14 @@ by_saved_plan() {
   run_expect 2 quorate plan -detailed-exitcode -var "release=$to" "-out=$saved"
   as_schemas_say "$saved"
   the_plan >"$WORK/planned"
-  # Without the spec's variables, in another folder: the plan is all it takes.
+  # `show` needs only the plan file, not the spec's variables or directory.
   run_expect 0 "$QUORATE" show -verbose "$saved"
   diff <(the_plan) "$WORK/planned" || fail "show differs from plan"
   run_expect 0 "$QUORATE" show -json "$saved"
   assert_eq "$(jq -r '[.type, .plan.summary.to] | join(" ")' "$WORK/OUT")" "plan $to" "show -json"
   assert_eq "$(running)" "$before" "processes after plan and show"
   start_writer "$name" "$(endpoints)"
-  # For programs as well: each line is held against its schema.
+  # Use -json, so that each line is validated against its schema.
   run_expect 0 quorate apply "$saved" -json
   assert_eq "$(jq -r 'select(.type == "summary") | .summary.ending.ending' "$WORK/OUT")" succeeded "apply -json"
   assert_contains "$(jq -r 'select(.type == "event") | .event.event' "$WORK/OUT")" journal

@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
-# The question before a cluster is touched, asked on a terminal: only 'yes' goes on.
+# The approval prompt on a terminal: only 'yes' continues.
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh
 . "$TESTS/specs/lib.sh"
 
-# The terminal is python's: only this test needs it.
+# The pseudo-terminal comes from Python, which only this test requires.
 python3 -c 'import pty' 2>/dev/null || skip_for_now "needs python3 with its pty module"
 
-# answered STATUS ANSWER [OPTION...]: apply on a terminal.
+# answered STATUS ANSWER [OPTION...]: runs apply on a terminal.
 answered() {
   local status=$1 answer=$2
   shift 2
@@ -17,8 +17,8 @@ answered() {
   assert_contains "$OUT" "Only 'yes' will be accepted to approve."
 }
 
-# On the host there is at most the folder where the lock was.
-untouched() { assert_eq "$(find "$SPEC/members" -mindepth 1 ! -path "$SPEC/members/.quorate" 2>/dev/null)" "" "left on the host"; }
+# The host has at most the directory that held the lock.
+untouched() { assert_eq "$(find "$SPEC/members" -mindepth 1 ! -path "$SPEC/members/.quorate" 2>/dev/null)" "" "files left on the host"; }
 
 runs() { find "$SPEC/.quorate/runs" -name journal.jsonl 2>/dev/null | wc -l; }
 
@@ -33,7 +33,7 @@ for answer in $'no\n' $'y\n' $'YES\n' $'\n' $'yes please\n' EOF; do
   untouched
 done
 
-say "Ctrl-C at the question"
+say "Ctrl-C at the prompt"
 answered 130 SIGINT
 assert_contains "$OUT" "apply was interrupted before anything was changed"
 assert_eq "$(runs)" 0 "runs after Ctrl-C"
@@ -45,7 +45,7 @@ assert_contains "$OUT" "is created at 3.2.32"
 assert_eq "$(runs)" 1 "runs after yes"
 nothing_left 3.2.32
 
-say "where nothing is to do, nobody is asked"
+say "no prompt when there are no changes"
 run_expect 125 "$TESTS/tools/on-a-terminal" $'no\n' "$QUORATE" -chdir="$SPEC" apply -var release=3.2.32
 assert_contains "$OUT" "No changes."
 

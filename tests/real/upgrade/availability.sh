@@ -1,20 +1,21 @@
 #!/usr/bin/env bash
-# What clients meet during an upgrade: reads go on through every member, and are told of in the summary, in JSON and in the
-# report, and drawn on a terminal. A stall that is longer than the spec bears ends the run with nobody down, and apply goes on.
-# shellcheck disable=SC2016 # backquotes of messages
+# Availability during an upgrade. Reads continue through every member, are drawn on a terminal, and are reported in the
+# summary, the JSON and the report. A stall that exceeds the spec's limit ends the run with no member down, and the next
+# apply continues.
+# shellcheck disable=SC2016 # backticks in expected messages
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh
 . "$TESTS/specs/lib.sh"
 
-# declare_rollout LINE...: besides what the rollout block says.
+# declare_rollout LINE...: sets the extra lines in the rollout block.
 declare_rollout() {
   sed -i '/^  rollout {/,/^  }/ { /# watched/d }' "$SPEC/cluster.hcl"
   local line
   for line in "$@"; do sed -i "s/^  rollout {/&\n    $line # watched/" "$SPEC/cluster.hcl"; done
 }
 
-# of_journal FILTER: what jq makes of all lines of the newest journal.
+# of_journal FILTER: runs jq over all lines of the newest journal.
 of_journal() { jq -rs "$1" "$(journal)"; }
 
 # On a terminal: a live line for each member, redrawn, and the summary after it.
@@ -22,30 +23,30 @@ an_upgrade_shows_responses_on_a_terminal() {
   local said command
   printf -v command 'stty rows 50 cols 100; exec env TERM=xterm %q -chdir=%q apply -auto-approve -var release=3.2.32' "$QUORATE" "$SPEC"
   script -qec "$command" "$WORK/screen" >/dev/null </dev/null || fail "apply on a terminal: $(tail -n 30 "$WORK/screen")"
-  # What is drawn, without its escape codes.
+  # Strip the escape codes.
   said=$(sed 's/\x1b\[[0-9;?]*[A-Za-z]//g' "$WORK/screen" | tr '\r' '\n')
   local member
   for member in m1 m2 m3; do
     grep -qE "^ +$member  .* responds in [0-9]" <<<"$said" || fail "no live line of $member on the terminal"
   done
-  grep -qE '^  clients +[0-9,]+ reads through 3 members' <<<"$said" || fail "no figures in the summary"
+  grep -qE '^  clients +[0-9,]+ reads through 3 members' <<<"$said" || fail "no availability statistics in the summary"
   assert_contains "$said" "longest cluster-wide stall"
 }
 
-# By step, and of all of it; of every member. The key that is read is not made.
+# The run has statistics for each step, each member and the whole run. Reading the probe key does not create it.
 the_run_has_its_figures() {
   local whole
   whole=$(of_journal 'map(select(.entry == "availability" and .step == null))[0].answers')
   assert_eq "$(jq -r '.members | keys | join(" ")' <<<"$whole")" "m1 m2 m3" "members"
-  jq -e '[.members[] | .tries > 5 and .errors < .tries and .p50_ms > 0] | all' <<<"$whole" >/dev/null || fail "figures: $whole"
+  jq -e '[.members[] | .tries > 5 and .errors < .tries and .p50_ms > 0] | all' <<<"$whole" >/dev/null || fail "statistics: $whole"
   jq -e '.strip.members | map_values(contains(".")) | all' <<<"$whole" >/dev/null || fail "strip: $whole"
-  assert_eq "$(of_journal 'map(select(.entry == "availability")) | last | .step')" null "the last one is of the run"
-  [[ $(of_journal 'map(select(.entry == "availability" and .step != null)) | length') -ge 3 ]] || fail "figures by step"
-  grep -q 'What clients met' "$(dirname "$(journal)")/report.html" || fail "no figures in the report"
-  assert_eq "$(etcdctl3 get quorate-availability)" "" "a read makes no key"
+  assert_eq "$(of_journal 'map(select(.entry == "availability")) | last | .step')" null "the last entry covers the whole run"
+  [[ $(of_journal 'map(select(.entry == "availability" and .step != null)) | length') -ge 3 ]] || fail "too few per-step statistics"
+  grep -q 'What clients met' "$(dirname "$(journal)")/report.html" || fail "no availability statistics in the report"
+  assert_eq "$(etcdctl3 get quorate-availability)" "" "the probe key after reads"
 }
 
-# While the first member is done the others are frozen: nobody answers until the run has seen that it is too long.
+# Freezes the other members while the first is being upgraded, so no member responds until the run detects the stall.
 a_stall_that_is_too_long_ends_the_run_with_nobody_down() {
   declare_rollout 'slo { max_stall = "600ms" }'
   in_background apply -auto-approve -var release=3.3.27
@@ -66,18 +67,19 @@ a_stall_that_is_too_long_ends_the_run_with_nobody_down() {
   assert_contains "$said" "no member responded for"
   assert_contains "$said" "apply -var release=3.3.27\` goes on with what is left"
   assert_contains "$said" "quorate -chdir=$SPEC rollback"
-  assert_eq "$(running | wc -l)" 3 "members that run"
-  assert_eq "$(of_journal 'map(select(.entry == "intent" and .effect.operation.type == "stop")) | length')" 1 "members that were stopped"
+  assert_eq "$(running | wc -l)" 3 "running members"
+  assert_eq "$(of_journal 'map(select(.entry == "intent" and .effect.operation.type == "stop")) | length')" 1 "stopped members"
 }
 frozen=()
 
-# read_through MEMBER: by quorum. On 3.2 a read that was under way when the leader was lost holds up those behind it for seconds.
+# read_through MEMBER: a linearizable read. On 3.2, a read that was in flight when the leader was lost blocks later
+# reads for seconds.
 read_through() {
   ETCDCTL_API=3 "$("$TESTS/fixtures/get" 3.2.32)/etcdctl" --endpoints "$(endpoint "$1")" get data/1
 }
 revision() { etcdctl3 get data/1 -w json | jq .header.revision; }
 
-# It goes on from there. Written instead of read: the key is there meanwhile, and gone afterwards.
+# Continues the upgrade with write probes. The probe key exists during the run and is removed afterward.
 writes_go_on_and_leave_nothing() {
   declare_rollout 'availability = "write"' 'availability_rate = 10' 'slo { max_stall = "30s" }'
   local before after member
@@ -89,10 +91,10 @@ writes_go_on_and_leave_nothing() {
   jq -se 'map(select(.type == "summary"))[0].summary.availability | .probe == "write" and .cluster.tries > 20' "$WORK/OUT" >/dev/null ||
     fail "writes: $(tail -c 2000 "$WORK/OUT")"
   [[ $after -gt $((before + 10)) ]] || fail "nothing was written: revision $before, then $after"
-  assert_eq "$(etcdctl3 get quorate-availability)" "" "the key that was written"
+  assert_eq "$(etcdctl3 get quorate-availability)" "" "the probe key after the run"
 }
 
-# 2.x elects a new leader when the old one, the last member, is stopped, which takes longer than is borne here.
+# 2.x holds an election when the leader, the last member, is stopped. That takes longer than the limit set here.
 an_election_that_takes_too_long_ends_the_run_safely() {
   declare_rollout 'slo { max_stall = "600ms" }'
   run_expect 1 quorate apply -auto-approve -var release=2.2.5
@@ -103,15 +105,15 @@ an_election_that_takes_too_long_ends_the_run_safely() {
   assert_contains "$said" 'apply -var release=2.2.5` goes on with what is left'
   assert_contains "$said" "quorate -chdir=$SPEC rollback"
   assert_eq "$(of_journal 'map(select(.entry == "stall-too-long")) | length')" 1 "stalls in the journal"
-  assert_eq "$(running | wc -l)" 3 "members that run"
+  assert_eq "$(running | wc -l)" 3 "running members"
   for member in m1 m2 m3; do
-    curl -fsS -m 5 "$(endpoint "$member")/v2/keys/data?quorum=true" >/dev/null || fail "$member does not serve"
+    curl -fsS -m 5 "$(endpoint "$member")/v2/keys/data?quorum=true" >/dev/null || fail "$member is not serving"
   done
 }
 
 apply_goes_on_with_a_longer_bound() {
   declare_rollout 'slo { max_stall = "30s" }'
-  # But for the cluster version all is done, and that moves by itself.
+  # Only the cluster version is left, and it changes automatically.
   run_expect 0 quorate apply -auto-approve -var release=2.2.5
   at_version 2.2.5
 }
@@ -123,10 +125,10 @@ put_data_v3
 say "3.1.20 -> 3.2.32 on a terminal"
 an_upgrade_shows_responses_on_a_terminal
 the_run_has_its_figures
-say "3.2.32 -> 3.3.27, members frozen, then by writes"
+say "3.2.32 -> 3.3.27 with frozen members, then with write probes"
 a_stall_that_is_too_long_ends_the_run_with_nobody_down
 writes_go_on_and_leave_nothing
-say "2.1.1 -> 2.2.5 with a bound"
+say "2.1.1 -> 2.2.5 with a stall limit"
 use_process_spec elections 'verify = "hash"'
 apply 2.1.1
 put_data_v2 "$(endpoint m1)"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# A release whose etcd does not come up: it is found before the first stop where
-# the trial restore starts it; else the member is put back on its old binary,
-# the others are never touched, and with a good release apply finishes.
+# A release whose etcd fails to start. The test restore detects it before the first stop if it fails there too.
+# Otherwise the member is rolled back to its old binary and the others are never touched. With a good release, apply
+# then finishes.
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh
@@ -9,26 +9,26 @@
 
 log_line="this disk does not please me"
 
-# put_back HOW VARIABLE...: with a release that is bad for members only.
+# put_back HOW VARIABLE...: applies a release that fails only when it runs as a member.
 put_back() {
   local how=$1 before others first
   before=$(running)
   run_expect 1 quorate apply -auto-approve -var release=3.2.32 -var "releases=$WORK/$how" -var ready_timeout=4s
   first=$(jq -r 'select(.entry == "intent" and .effect.operation.type == "stop") | .effect.member' "$(journal)" | sort -u)
-  assert_eq "$(wc -l <<<"$first")" 1 "members that were stopped: $first"
+  assert_eq "$(wc -l <<<"$first")" 1 "stopped members: $first"
   assert_contains "$OUT" "reverted $first runs its old binary again"
   assert_contains "$OUT" "$log_line"
   assert_contains "$OUT" ", upgrade $first: "
   others=$(grep -v "/$first/etcd" <<<"$before")
   assert_eq "$(running | grep -v "/$first/etcd")" "$others" "the other members' processes"
-  wait_for 10 "$first answers" answers "$first"
+  wait_for 10 "$first responds" answers "$first"
   assert_contains "$(curl -fsS "$(endpoint "$first")/version")" '"etcdserver":"3.1.20"'
   assert_eq "$("$SPEC/members/$first/etcd" --version | sed -n 1p)" "etcd Version: 3.1.20" "its binary"
-  # What is there is a healthy 3.1 cluster, and nothing is left to do to be one.
+  # The result is a healthy 3.1 cluster with no changes pending.
   nothing_left 3.1.20
-  # What the run has changed of their options is not known, until an apply with nothing to do approves of it.
+  # Drift cannot tell which options the run changed, until a no-op apply records a new baseline.
   run_expect 2 quorate drift -json -var release=3.1.20
-  assert_eq "$(jq -r '.drift.findings[].check' <<<"$OUT")" run-finished "findings after a run that failed"
+  assert_eq "$(jq -r '.drift.findings[].check' <<<"$OUT")" run-finished "findings after a failed run"
   run_expect 0 quorate apply -auto-approve -var release=3.1.20
   run_expect 0 quorate drift -var release=3.1.20
 }
@@ -38,7 +38,7 @@ found_by_the_trial_restore() {
   before=$(running)
   run_expect 1 quorate apply -auto-approve -var release=3.2.32 -var "releases=$WORK/everywhere" -var verify=restore
   assert_contains "$OUT$ERR" "$log_line"
-  assert_eq "$(running)" "$before" "processes after a backup that failed"
+  assert_eq "$(running)" "$before" "processes after a failed backup"
   assert_eq "$(jq -c 'select(.effect.operation.type == "stop")' "$(journal)")" "" "stops in the journal"
 }
 
@@ -50,7 +50,7 @@ use_process_spec bad
 apply 3.1.20
 put_data_v3
 start_writer bad "$(endpoints)"
-say "found before the first stop"
+say "detected before the first stop"
 found_by_the_trial_restore
 say "exits at start"
 put_back exits

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Both guides on plain processes: quorate makes the cluster, data goes in, and
-# it upgrades the cluster under writing clients, which lose nothing.
+# Runs the upgrades of both etcd guides on plain processes. Quorate creates the cluster, data is written, and the
+# cluster is upgraded under writing clients, which lose nothing.
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh
@@ -30,7 +30,7 @@ from_2_1_to_2_2() {
   put_data_v2 "$(endpoint m1)"
   local v2
   v2=$(data_v2 "$(endpoint m2)")
-  # 2.2 names it otherwise, and so does the restored backup.
+  # 2.2 names in-order keys differently, and so does the restored backup.
   curl -fsS -m 5 -o /dev/null -X POST -d value=job "$(endpoint m1)/v2/keys/queue"
   start_writer v21 "$(endpoints)"
   apply 2.2.5
@@ -41,8 +41,8 @@ from_2_1_to_2_2() {
   upgraded 2.2.5 2.1.1
 }
 
-# upgraded TO FROM: every member runs TO; the leader of the beginning came last;
-# there is a backup, and a rollback point and the old binary of each member.
+# upgraded TO FROM: checks that every member runs TO and that the initial leader went last. There must be a backup, and
+# a rollback point and the old binary for each member.
 upgraded() {
   local member version order leader
   for member in m1 m2 m3; do
@@ -55,9 +55,9 @@ upgraded() {
   leader=$(jq -r 'select(.entry == "ready-for" and .leader) | .leader' "$(journal)" | sed -n 1p)
   order=$(jq -r 'select(.entry == "intent" and .effect.operation.type == "stop") | .effect.member' "$(journal)" | xargs)
   assert_eq "$(wc -w <<<"$order")" 3 "members stopped"
-  assert_eq "${order##* }" "$leader" "who came last, in $order"
+  assert_eq "${order##* }" "$leader" "the last member in $order"
   assert_eq "$(find "$SPEC/.quorate/backups" -mindepth 1 -maxdepth 1 -type d | wc -l)" 1 backups
-  assert_eq "$(find "$SPEC/.quorate/scratch" -mindepth 1 | wc -l)" 0 "left in scratch"
+  assert_eq "$(find "$SPEC/.quorate/scratch" -mindepth 1 | wc -l)" 0 "files left in scratch"
 }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 2.1.1 2.2.5 3.1.20 3.2.32

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# More data than copies in a moment: waits are long and say so, and nothing fails for it.
-# (A gigabyte, by hand: tests/bench/large-data.sh.)
+# With a large database, waits are long and are reported, and nothing fails. For a gigabyte, run
+# tests/bench/large-data.sh manually.
 # suite: full
 export QUORATE_PROFILE=debug
 free=$(df -Pk "${TMPDIR:-/tmp}" | awk 'NR == 2 { print $4 }')

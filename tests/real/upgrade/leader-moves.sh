@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Leadership moves to the member that is next, right before its turn: it is put off, the
-# one that led before is taken first, and who leads at last hands over before it stops.
+# Leadership moves to the next member just before its turn. That member is postponed, the former leader goes first, and
+# the new leader transfers leadership before it stops.
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh
@@ -9,7 +9,7 @@
 . "$TESTS/specs/faults.sh"
 
 etcdctl34() { ETCDCTL_API=3 "$("$TESTS/fixtures/get" 3.4.23)/etcdctl" "$@"; }
-# `NAME ID LEADS` of each member.
+# Prints `NAME ID IS-LEADER` for each member.
 members() {
   local member
   for member in m1 m2 m3; do
@@ -25,14 +25,14 @@ the_next_one_leads() {
   led=$(leader)
   begin 3.4.23
   hold_at outcome start
-  # The follower that is still to come, and is next by the plan.
+  # The remaining follower, which is next in the plan.
   next=$(printf '%s\n' m1 m2 m3 | grep -vx -e "$led" -e "$(in_hand)")
   etcdctl34 --endpoints "$(endpoint "$led")" move-leader "$(id_of "$next")" >/dev/null
-  wait_for 10 "$next leads" leads "$next"
+  wait_for 10 "$next is the leader" leads "$next"
   resume
   ended 0 "is at 3.4.23"
-  assert_eq "$(stopped_members | cut -d' ' -f2-)" "$led $next" "who was stopped after the first"
-  assert_eq "$(jq -r 'select(.entry == "outcome" and .result.detail.kind == "handed-over") | .effect.member' "$JOURNAL")" "$next" "who handed over"
+  assert_eq "$(stopped_members | cut -d' ' -f2-)" "$led $next" "members stopped after the first"
+  assert_eq "$(jq -r 'select(.entry == "outcome" and .result.detail.kind == "handed-over") | .effect.member' "$JOURNAL")" "$next" "the member that transferred leadership"
   assert_eq "$(jq -r 'select(.entry == "intent" and .effect.operation.type == "stop") | .step' "$JOURNAL" | uniq | wc -l)" 3 "stops"
   nothing_left 3.4.23
 }

@@ -1,13 +1,12 @@
 #!/usr/bin/env bash
-# Both guides over real SSH, as the calling user, by what an ssh config says:
-# quorate makes clusters of plain processes there, and upgrades them under a
-# writing client.
+# Runs the upgrades of both etcd guides over real SSH, as the calling user and with an ssh config. Quorate creates
+# clusters of plain processes and upgrades them under a writing client.
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh
 . "$TESTS/specs/lib.sh"
 
-# roll NAME FROM TO PUT...: PUTs are functions that put data, with the endpoint.
+# roll NAME FROM TO: creates a cluster at FROM and upgrades it to TO.
 roll() {
   local name=$1 from=$2 to=$3
   use_spec "$name" process-ssh < <(
@@ -27,8 +26,8 @@ roll() {
   for member in m1 m2 m3; do
     assert_contains "$(curl -fsS -m 2 "$(endpoint "$member")/version")" "\"etcdserver\":\"$to\""
   done
-  # Nothing of ssh's stays behind: no master connection, no socket.
-  wait_for 5 "no ssh of quorate's is left" no_masters
+  # No ssh master connection or socket is left behind.
+  wait_for 5 "quorate's ssh processes have exited" no_masters
   assert_eq "$(find "$SPEC/.quorate" -type s | wc -l)" 0 "sockets left"
 }
 no_masters() { ! pgrep -u "$(id -u)" -f "ssh.*$SPEC/.quorate"; }

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Members that answer otherwise than most: HTTP on a port of its own (listen-client-http-urls), and a learner, which serves few
-# calls. Both are well, and are told so; the first are upgraded as all others.
+# Members that respond differently from most: with HTTP on a separate port (listen-client-http-urls), and a learner,
+# which serves few calls. Both are reported as healthy, and the former are upgraded normally.
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh
@@ -17,10 +17,10 @@ http_ports() {
     end_by_hand "$member"
     echo "--listen-client-http-urls=http://127.0.0.1:${ports[${member#m} - 1]}" >>"$SPEC/members/$member/args"
     start_by_hand "$member"
-    wait_for 30 "$member serves" serves "$member"
+    wait_for 30 "$member is serving" serves "$member"
   done
-  ! curl -fsS -m 2 -o /dev/null "$(endpoint m1)/version" 2>/dev/null || fail "HTTP is where it was"
-  wait_for 30 "all are told to be well" is_well
+  ! curl -fsS -m 2 -o /dev/null "$(endpoint m1)/version" 2>/dev/null || fail "HTTP is still served on the client port"
+  wait_for 30 "status reports all members healthy" is_well
   assert_contains "$(cat "$WORK/status")" "3 of 3 voters up"
   run_expect 0 quorate plan -detailed-exitcode -var release=3.5.33
   run_expect 0 quorate apply -auto-approve -var release=3.6.14
@@ -32,17 +32,17 @@ learner() {
   local id dir=$SPEC/members/m3 peer
   id=$(etcdctl member list | awk -F', ' '$3 == "m3" { print $1 }')
   peer=$(sed -n 's/^--initial-advertise-peer-urls=//p' "$dir/args")
-  # etcd lets nobody change a list of members that has just begun.
-  wait_for 30 "m3 is taken off the list" etcdctl member remove "$id"
-  wait_for 20 "m3 has ended" m3_has_ended
+  # etcd rejects membership changes just after a cluster starts.
+  wait_for 30 "m3 is removed from the cluster" etcdctl member remove "$id"
+  wait_for 20 "m3 has exited" m3_has_ended
   mv "$dir/data" "$WORK/data-of-m3"
-  wait_for 30 "m3 is listed as a learner" etcdctl member add m3 --learner --peer-urls="$peer"
+  wait_for 30 "m3 is added as a learner" etcdctl member add m3 --learner --peer-urls="$peer"
   sed -i 's/^--initial-cluster-state=.*/--initial-cluster-state=existing/' "$dir/args"
   start_by_hand m3
-  wait_for 30 "m3 serves" serves m3
+  wait_for 30 "m3 is serving" serves m3
   wait_for 30 "m3 is a learner" is_learner
   run_expect 0 quorate status -json -var release=3.5.33
-  assert_eq "$(json "$WORK/OUT" '.status.members[] | select(.name == "m3") | .unwell')" null "how m3 is"
+  assert_eq "$(json "$WORK/OUT" '.status.members[] | select(.name == "m3") | .unwell')" null "health of m3"
   run_expect 2 quorate drift -json -var release=3.5.33
   assert_eq "$(json "$WORK/OUT" '[.drift.findings[].check] | unique | join(" ")')" "no-learner options-unchanged" "drift"
   run_expect 1 quorate plan -var release=3.6.14
@@ -62,5 +62,5 @@ say "a learner"
 learner
 use_process_spec ports 'soak = "0s"' 'verify = "hash"'
 apply 3.5.33
-say "HTTP on a port of its own"
+say "HTTP on a separate port"
 http_ports

@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
-# What is refused on real clusters, before anything is touched: versions that
-# cannot be reached, members that are not well, addresses that the target does
-# not take, and saved plans that no longer hold.
+# Refusals on real clusters, before anything is changed: unreachable versions, unhealthy members, addresses that the
+# target version rejects, and stale saved plans.
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh
@@ -10,35 +9,36 @@
 versions() {
   refused 3.0.17 no-step-down "m1 runs 3.1.20"
   refused 9.9.9 release-known "nothing is known of 9.9"
-  # A patch that does not exist: no source has it.
+  # A patch version that no source has.
   run_expect 1 quorate plan -var release=3.2.99
   assert_contains "$OUT$ERR" "3.2.99"
   run_expect 1 quorate plan -var release=3.2
   assert_contains "$OUT$ERR" '"3.2"'
 }
 
-# A process that is there and does not answer, alone and with another one gone: what is
-# down could be started (17-two-down), what hangs could not.
+# A process that is running but unresponsive, first alone and then with another member down. A stopped member could be
+# started (two-members-down.sh), but a hung one cannot.
 members_that_are_not_well() {
   local pid
   pid=$(pid_of m2)
   kill -STOP "$pid"
   refused 3.2.32 member-answers "the process of m2 runs and etcd does not answer"
   kill -CONT "$pid"
-  wait_for 20 "m2 answers again" answers m2
+  wait_for 20 "m2 responds again" answers m2
   end_by_hand m2 KILL
   pid=$(pid_of m3)
   kill -STOP "$pid"
   refused 3.2.32 member-answers "the process of m3 runs and etcd does not answer"
   kill -CONT "$pid"
   start_by_hand m2
-  for member in m1 m2 m3; do wait_for 20 "$member answers again" answers "$member"; done
+  for member in m1 m2 m3; do wait_for 20 "$member responds again" answers "$member"; done
 }
 
-# Why a member is down somebody has to know before an upgrade; apply starts it as long as the version stays.
+# An upgrade is refused while a member is down, because the user must find out why. Apply starts the member if the
+# version is unchanged.
 a_member_that_is_down() {
   end_by_hand m2 KILL
-  # Should it have led, there is an election first.
+  # If it was the leader, wait for the election.
   wait_for 30 "a plan without m2" has_a_plan 3.1.20
   refused 3.2.32 members-healthy "m2 is down" "as long as the spec declares 3.1.20"
   apply 3.1.20
@@ -52,7 +52,7 @@ has_a_plan() {
   [[ $status == 2 ]]
 }
 
-# Its members are to be made below that folder: on the ports of those that run.
+# The same spec in another directory would create new members on the ports of the running ones.
 in_another_folder() {
   local here=$SPEC
   mkdir "$WORK/elsewhere"
@@ -67,7 +67,7 @@ in_another_folder() {
 
 registered() { etcdctl3 member add m4 --peer-urls=http://127.0.0.1:9; }
 
-# stale WORD: the saved plan is refused, with WORD among what differs.
+# stale WORD: checks that the saved plan is refused, with WORD among the differences.
 stale() {
   local before
   before=$(running)
@@ -79,42 +79,42 @@ stale() {
 
 saved_plans() {
   run_expect 0 quorate plan -var release=3.2.32 "-out=$WORK/saved"
-  assert_eq "$(stat -c %a "$WORK/saved")" 600 "mode of the plan"
-  not_a_plan "cut short" head -c "$(($(stat -c %s "$WORK/saved") / 2))" "$WORK/saved"
-  not_a_plan "cut by its last byte" head -c -2 "$WORK/saved"
+  assert_eq "$(stat -c %a "$WORK/saved")" 600 "the plan's file mode"
+  not_a_plan "truncated" head -c "$(($(stat -c %s "$WORK/saved") / 2))" "$WORK/saved"
+  not_a_plan "missing its last byte" head -c -2 "$WORK/saved"
   not_a_plan "edited" sed 's/3\.2\.32/3.2.31/g' "$WORK/saved"
   not_a_plan "empty" true
-  not_a_plan "something else" cat "$QUORATE"
+  not_a_plan "another kind of file" cat "$QUORATE"
   # A member restarted with another flag.
   local flags=$SPEC/members/m3/args
   cp "$flags" "$WORK/flags"
   echo "--snapshot-count=5000" >>"$flags"
   end_by_hand m3
   start_by_hand m3
-  wait_for 20 "m3 answers again" answers m3
+  wait_for 20 "m3 responds again" answers m3
   stale "m3: options was"
   cp "$WORK/flags" "$flags"
   end_by_hand m3
   start_by_hand m3
-  wait_for 20 "m3 answers again" answers m3
-  # Another member list: one more is registered, and never comes.
-  # etcd takes one only when all have been connected for a while.
+  wait_for 20 "m3 responds again" answers m3
+  # Change the member list by adding a member that never starts. etcd adds one only after all members have been
+  # connected for a while.
   wait_for 30 "a fourth member is registered" registered
   local added
   added=$(etcdctl3 member list | sed -n 's|^\([0-9a-f]*\),.*http://127.0.0.1:9,.*|\1|p')
   stale "the member list was"
   refused 3.2.32 member-started "was added and has never started"
   etcdctl3 member remove "$added"
-  # And what is as it was is taken again.
+  # The plan is accepted again once the cluster is back in its original state.
   start_writer saving "$(endpoints)"
   run_expect 0 quorate apply "$WORK/saved"
   stop_writer saving
   nothing_left 3.2.32
-  # Twice the same plan is a stale one.
+  # A plan that was already applied is stale.
   stale "m1: version was 3.1.20, is 3.2.32"
 }
 
-# not_a_plan WHAT CMD...: what CMD prints is refused as a plan, by show as well.
+# not_a_plan WHAT CMD...: checks that both apply and show reject the output of CMD as a plan.
 not_a_plan() {
   local before
   before=$(running)
@@ -125,29 +125,29 @@ not_a_plan() {
   assert_eq "$(running)" "$before" "processes after a plan that is $1"
 }
 
-# 3.1 listens on the address of a name, 3.2 exits.
+# 3.1 can listen on a host name, but 3.2 exits.
 listens_on_a_name() {
   local name
   name=$(awk '$1 ~ /^127\./ { for (i = 2; i <= NF; i++) if ($i != "localhost") print $i }' /etc/hosts | sed -n 1p)
   if [[ -z $name ]]; then
-    echo "note: /etc/hosts has no name of this machine but localhost; labtests/upgrade/listen-names.sh tests it on hosts"
+    echo "note: /etc/hosts has no local name other than localhost; labtests/upgrade/listen-names.sh covers this on lab hosts"
     return
   fi
-  # quorate itself makes none that does.
+  # Quorate never creates a member that listens on a name.
   use_process_spec named "address = \"$name\""
   apply 3.1.20
   run_expect 2 quorate plan -detailed-exitcode -var release=3.2.32
-  # Somebody else does.
+  # Reconfigure the members manually.
   local member
   for member in m1 m2 m3; do
     end_by_hand "$member"
     sed -i "s|^\(--listen-client-urls=http://\)[^:]*:|\1$name:|" "$SPEC/members/$member/args"
     start_by_hand "$member"
-    wait_for 20 "$member answers again" answers "$member"
+    wait_for 20 "$member responds again" answers "$member"
   done
-  wait_for 30 "all see one leader" nothing_to_do 3.1.20
+  wait_for 30 "all members agree on the leader" nothing_to_do 3.1.20
   refused 3.2.32 listen-urls-are-ips "http://$name:" m1 m2 m3
-  # localhost is an exception that 3.2 makes.
+  # 3.2 makes an exception for localhost.
   use_process_spec localhost 'address = "localhost"'
   apply 3.1.20
   run_expect 2 quorate plan -detailed-exitcode -var release=3.2.32
@@ -156,7 +156,7 @@ listens_on_a_name() {
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.0.17 3.1.20 3.2.32 3.3.27
 use_process_spec refusals
 apply 3.1.20
-say "the same spec in another folder"
+say "the same spec in another directory"
 in_another_folder
 say "versions"
 versions

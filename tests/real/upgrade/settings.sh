@@ -1,39 +1,38 @@
 #!/usr/bin/env bash
-# Options that the new version does not accept, on a live member of the last version
-# that takes them: refused while the spec keeps settings, with the change that
-# would do; rewritten in the member's step where it allows that; back with the old
-# binary, when the new one does not come up and by a rollback.
+# Options that the new version rejects, on a live member of the last version that accepts them. If the spec keeps
+# settings, the upgrade is refused with a suggested change. If it allows rewrites, they are rewritten in the member's
+# step. They are restored with the old binary, both after a failed start and by a rollback.
 # suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh
 . "$TESTS/specs/lib.sh"
 
-# with_options MEMBER OPTION...: it is started with these besides, one a line.
+# with_options MEMBER OPTION...: restarts the member with these extra options.
 with_options() {
   local member=$1
   shift
   end_by_hand "$member"
   printf '%s\n' "$@" >>"$SPEC/members/$member/args"
   start_by_hand "$member"
-  wait_for 30 "$member answers with its options" answers "$member"
+  wait_for 30 "$member responds with its new options" answers "$member"
 }
 args() { cat "$SPEC/members/$1/args"; }
 argv() { tr '\0' '\n' <"/proc/$(pid_of "$1")/cmdline" | tail -n +2; }
 
-# runs_with MEMBER OPTION...: its process, and its file, have these and none of $GONE.
+# runs_with MEMBER OPTION...: checks that its process and args file have these options and none of $GONE.
 runs_with() {
   local member=$1 option
   shift
-  assert_eq "$(argv "$member")" "$(args "$member")" "what $member runs with"
+  assert_eq "$(argv "$member")" "$(args "$member")" "the arguments of $member"
   for option in "$@"; do grep -qxF -- "$option" <<<"$(args "$member")" || fail "$member lacks $option: $(args "$member")"; done
   for option in "${GONE[@]}"; do ! grep -qE -- "^--$option(=|\$)" <<<"$(args "$member")" || fail "$member has $option"; done
 }
 
-# The names of options among arguments.
+# Prints the option names among the arguments.
 names() { for option in "$@"; do [[ $option != --* ]] || { option=${option#--} && echo "${option%%=*}"; }; done; }
 
-# certificates DIR: an authority, and a certificate of 127.0.0.1 that it has signed.
+# certificates DIR: creates a CA and a certificate for 127.0.0.1 signed by it.
 certificates() {
   mkdir -p "$1"
   openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 -subj /CN=ca -keyout "$1/ca.key" -out "$1/ca.crt" 2>/dev/null
@@ -44,7 +43,7 @@ certificates() {
 
 rewrite=(-auto-approve -var settings_policy=rewrite)
 
-# refused_with OPTION...: of m1, each is named, with the change of its file.
+# refused_with OPTION...: checks that the refusal names each option of m1 and shows the change to its file.
 refused_with() {
   local option
   for option in $(names "$@"); do refused "$TO" option-removed "--$option is set as an argument of m1"; break; done
@@ -53,7 +52,7 @@ refused_with() {
   assert_contains "$OUT$ERR" 'settings = "rewrite"'
 }
 
-# in_a_config_file MEMBER LINE...: its options stand in a file of its own, with these besides.
+# in_a_config_file MEMBER LINE...: moves the member's options to a config file, and adds these lines.
 in_a_config_file() {
   local member=$1 config=$SPEC/members/$1/etcd.yml
   shift
@@ -61,19 +60,20 @@ in_a_config_file() {
   { sed -n -e 's/^--\([a-z-]*\)=\([0-9]*\)$/\1: \2 # was an argument/p' -e t -e 's/^--\([a-z-]*\)=\(.*\)$/\1: "\2" # was an argument/p' \
     "$SPEC/members/$member/args" && printf '%s\n' "$@"; } >"$config"
   chmod 640 "$config"
-  # The second is for the bad binary, which looks for it; beside a config file etcd does not.
+  # --data-dir is only for the fake binary, which looks for it. etcd ignores flags when it has a config file.
   printf '%s\n' "--config-file=$config" "--data-dir=$SPEC/members/$member/data" >"$SPEC/members/$member/args"
   start_by_hand "$member"
-  wait_for 30 "$member answers" answers "$member"
+  wait_for 30 "$member responds" answers "$member"
 }
 
-# Its way back takes a member off the list: the file goes back with that too.
+# This rollback removes a member from the cluster and adds it again, which must also restore its options file.
 from_2_3_to_3_0() {
   local TO=3.0.17 before member peer client
   use_process_spec from_2_3 'soak = "0s"' 'verify = "hash"' 'v2_settle = "0s"'
   apply 2.3.8
 
-  # The names of 0.4: m1 has all four, m2 those that say by themselves where it listens.
+  # The flag names from etcd 0.4. m1 has all four, and m2 only the advertised addresses, which imply the listen
+  # addresses.
   for member in m1 m2; do
     peer=$(sed -n 's|^--listen-peer-urls=http://||p' "$SPEC/members/$member/args") client=$(endpoint "$member")
     sed -i -E '/-(client|peer)-urls=/d' "$SPEC/members/$member/args"
@@ -86,14 +86,14 @@ from_2_3_to_3_0() {
   done
   GONE=(addr bind-addr peer-addr peer-bind-addr experimental-v3demo experimental-gRPC-addr experimental-auto-compaction-retention)
   refused_with "${GONE[@]/#/--}"
-  say "two up, and back though that is killed"
+  say "upgrade two members, then roll back despite a kill"
   before=$(args m1 && args m2 && args m3)
   run_expect 0 quorate apply "${rewrite[@]}" -var release=3.0.17 -var hold_before=no-return
   in_background rollback "${rewrite[@]}" -var release=3.0.17
   journal_reaches "$RUN" 1 "$(entry_of outcome leave-cluster)"
   kill -9 "$RUN"
   run_ended 137
-  wait_for 60 "what it had begun has ended" scripts_ended
+  wait_for 60 "the host scripts have exited" scripts_ended
   run_expect 0 quorate rollback "${rewrite[@]}" -var release=3.0.17
   assert_contains "$OUT" "is not back at 2.3.8 yet"
   run_expect 0 quorate rollback "${rewrite[@]}" -var release=3.0.17
@@ -107,7 +107,7 @@ from_2_3_to_3_0() {
   at_version 3.0.17
 }
 
-# A value that 3.2 reads as a number alone, and 3.3 in quotes alone.
+# A value that 3.2 accepts only as a number, and 3.3 only as a string.
 from_3_2_to_3_3() {
   local config
   use_process_spec numbers 'soak = "0s"' 'verify = "hash"'
@@ -130,9 +130,9 @@ from_3_3_to_3_4() {
   certificates "$ca"
   use_process_spec tls 'soak = "0s"' 'verify = "hash"'
   apply 3.3.27
-  # A database that was never written would stop the rung to 3.5.
+  # An empty database would block the upgrade to 3.5.
   etcdctl3 put begun yes >/dev/null
-  # They speak for URLs of TLS only; these members have none.
+  # These flags affect only TLS URLs, and these members have none.
   with_options m1 "--ca-file=$ca/ca.crt" --peer-ca-file "$ca/ca.crt"
   GONE=(ca-file peer-ca-file)
   refused_with --ca-file --peer-ca-file
@@ -141,7 +141,7 @@ from_3_3_to_3_4() {
   at_version 3.4.23
 }
 
-# Goes on where the other has ended: it takes no longer than a fresh cluster.
+# Reuses the previous case's cluster, which is no slower than creating one.
 from_3_4_to_3_5() {
   local TO=3.5.33 before options=(--debug --log-package-levels=etcdserver=DEBUG --log-output=stderr
     --experimental-backend-bbolt-freelist-type map --logger=zap)
@@ -155,16 +155,16 @@ from_3_4_to_3_5() {
   runs_with m1 --log-level=debug --log-outputs=stderr --backend-bbolt-freelist-type map
   at_version 3.5.33
 
-  say "back to the rollback points"
+  say "roll back to the rollback points"
   run_expect 0 quorate rollback -points -auto-approve -var release=3.5.33
   at_version 3.4.23
   assert_eq "$(args m1)" "$before" "the file after the rollback"
-  assert_eq "$(argv m1)" "$before" "what m1 runs with"
+  assert_eq "$(argv m1)" "$before" "the arguments of m1"
 }
 
 from_3_5_to_3_6() {
   local TO=3.6.14 before
-  # Few entries between two raft snapshots: few no-ops until they hold nothing of the v2 store.
+  # A low snapshot count means fewer no-ops before the logs are free of v2 entries.
   use_process_spec from_3_5 'soak = "0s"' 'verify = "hash"' 'settings = { snapshot-count = "1000" }'
   apply 3.5.33
   local options=(--enable-v2=false --experimental-enable-v2v3= --proxy off --proxy-dial-timeout=0 --proxy-failure-wait=0
@@ -174,16 +174,16 @@ from_3_5_to_3_6() {
     proxy-refresh-interval proxy-write-timeout)
   refused_with "${options[@]}"
 
-  say "back in the mixed state"
+  say "rollback with mixed versions"
   before=$(args m1)
   run_expect 0 quorate apply "${rewrite[@]}" -var release=3.6.14 -var hold_before=no-return
   runs_with m1
   run_expect 0 quorate rollback "${rewrite[@]}" -var release=3.6.14
   at_version 3.5.33
   assert_eq "$(args m1)" "$before" "the file after the rollback"
-  assert_eq "$(argv m1)" "$before" "what m1 runs with"
+  assert_eq "$(argv m1)" "$before" "the arguments of m1"
 
-  say "all the way"
+  say "the complete upgrade"
   run_expect 0 quorate apply "${rewrite[@]}" -var release=3.6.14
   runs_with m1
   at_version 3.6.14
@@ -204,7 +204,7 @@ from_3_6_to_3_7() {
   with_options m1 "${options[@]}"
   mapfile -t GONE < <(names "${options[@]}")
   refused_with "${options[@]}"
-  # Whoever is taken first has something to be rewritten.
+  # Give every member an option to rewrite, whichever goes first.
   printf '# checked\nETCD_EXPERIMENTAL_INITIAL_CORRUPT_CHECK=true\n' >"$SPEC/members/m3/env"
   with_options m3 --experimental-memory-mlock=false
 
@@ -212,26 +212,26 @@ from_3_6_to_3_7() {
   in_a_config_file m2 "experimental-initial-corrupt-check: true" "# lease" "experimental-corrupt-check-time: 600000000000" \
     "experimental-enable-lease-checkpoint: false"
 
-  say "a binary that does not come up"
+  say "a binary that fails to start"
   before=$(args m1 && args m3)
   file=$(cat "$config")
   run_expect 1 quorate apply "${rewrite[@]}" -var release=3.7.1 -var "releases=$WORK/exits" -var ready_timeout=5s
   assert_contains "$OUT" "this disk does not please me"
-  wait_for 30 "all answer" eval 'answers m1 && answers m2 && answers m3'
+  wait_for 30 "all members respond" eval 'answers m1 && answers m2 && answers m3'
   at_version 3.6.14
   assert_eq "$(jq -r 'select(.entry == "outcome" and .effect.operation.type == "rewrite-settings") | .result.result' "$(journal)")" \
-    "done" "what was rewritten before the start"
-  assert_eq "$(args m1 && args m3)" "$before" "the files after one was put back"
-  assert_eq "$(argv m1 && argv m3)" "$before" "what they run with"
+    "done" "result of the rewrite before the start"
+  assert_eq "$(args m1 && args m3)" "$before" "the files after the automatic rollback"
+  assert_eq "$(argv m1 && argv m3)" "$before" "the members' arguments"
   assert_eq "$(cat "$config")" "$file" "the config file"
 
-  say "a file that was changed since"
+  say "a file that changed after planning"
   run_expect 0 quorate plan -out="$WORK/stale.plan" -var release=3.7.1 -var settings_policy=rewrite
   echo "# me" >>"$config"
   run_expect 1 quorate apply "$WORK/stale.plan"
   assert_contains "$OUT$ERR" "m2: files that set its options was"
 
-  say "all the way"
+  say "the complete upgrade"
   run_expect 0 quorate apply "${rewrite[@]}" -var release=3.7.1
   runs_with m1 --enable-distributed-tracing --peer-skip-client-san-verification --corrupt-check-time=10m \
     --feature-gates=CompactHashCheck=true,LeaseCheckpoint=true,LeaseCheckpointPersist=true,InitialCorruptCheck=true,StopGRPCServiceOnDefrag=true,TxnModeWriteWithSharedBuffer=true
@@ -242,11 +242,12 @@ corrupt-check-time: 600000000000
   assert_eq "$(stat -c %a "$config")" 640 "mode of the config file"
   assert_eq "$(cat "$SPEC/members/m3/env")" $'# checked\nETCD_FEATURE_GATES=InitialCorruptCheck=true' "the variables of m3"
   at_version 3.7.1
-  [[ -z $(find "$SPEC/members" -name '*.quorate-new') ]] || fail "something was left beside a file"
+  [[ -z $(find "$SPEC/members" -name '*.quorate-new') ]] || fail "a staged file was left behind"
   nothing_left 3.7.1
 }
 
-# What the spec declares of members that exist: refused while settings are kept; else set, and each member restarted.
+# Settings that the spec declares for existing members are refused if the spec keeps settings. Otherwise they are
+# written, and each member is restarted.
 declared() {
   local before member count='settings={"snapshot-count"="5000"}'
   use_process_spec declared 'soak = "0s"' 'verify = "hash"'
@@ -265,30 +266,31 @@ declared() {
   run_expect 0 quorate plan -detailed-exitcode -var settings_policy=rewrite -var release=3.5.33 -var "$count"
   run_expect 0 quorate drift -var release=3.5.33 -var "$count" -var verify=hash
 
-  say "one that the parser does not take, and one that a member does not start with"
+  say "a value that etcd cannot parse, and one that it fails to start with"
   before=$(running)
   run_expect 1 quorate apply "${rewrite[@]}" -var release=3.5.33 -var 'settings={"snapshot-count"="many"}'
-  assert_eq "$(running)" "$before" "processes after a value that is none"
+  assert_eq "$(running)" "$before" "processes after an invalid value"
   run_expect 1 quorate apply "${rewrite[@]}" -var release=3.5.33 -var 'settings={"snapshot-count"="5000","log-outputs"="/nowhere/log"}'
   assert_contains "$OUT" "runs with its old options again"
-  wait_for 30 "all answer" eval 'answers m1 && answers m2 && answers m3'
+  wait_for 30 "all members respond" eval 'answers m1 && answers m2 && answers m3'
   GONE=(log-outputs)
   for member in m1 m2 m3; do runs_with "$member" --snapshot-count=5000; done
-  # One that was down gets its file back as well, and comes up with it.
+  # A member that was down also gets its old file back, and starts with it.
   end_by_hand m3 KILL
   run_expect 1 quorate apply "${rewrite[@]}" -var release=3.5.33 -var 'settings={"snapshot-count"="5000","log-outputs"="/nowhere/log"}'
-  wait_for 30 "all answer" eval 'answers m1 && answers m2 && answers m3'
+  wait_for 30 "all members respond" eval 'answers m1 && answers m2 && answers m3'
   for member in m1 m2 m3; do runs_with "$member" --snapshot-count=5000; done
-  # Killed right after it was written: the next run finds it down with that, and gives it back what it had.
+  # Kill the run right after the rewrite. The next run finds the member down with the new options, and restores the old
+  # ones.
   in_background apply "${rewrite[@]}" -var release=3.5.33 -var 'settings={"snapshot-count"="5000","log-outputs"="/nowhere/log"}'
   journal_reaches "$RUN" 1 "$(entry_of outcome rewrite-settings)"
   kill -9 "$RUN"
   run_ended 137
   run_expect 1 quorate apply "${rewrite[@]}" -var release=3.5.33 -var 'settings={"snapshot-count"="5000","log-outputs"="/nowhere/log"}'
   assert_contains "$OUT" "runs with its old options again"
-  wait_for 30 "all answer" eval 'answers m1 && answers m2 && answers m3'
+  wait_for 30 "all members respond" eval 'answers m1 && answers m2 && answers m3'
   for member in m1 m2 m3; do runs_with "$member" --snapshot-count=5000; done
-  # Else it is started with what is declared, and the others are restarted in the same run.
+  # With valid settings, a stopped member starts with them, and the others are restarted in the same run.
   end_by_hand m3 KILL
   run_expect 0 quorate apply "${rewrite[@]}" -var release=3.5.33 -var 'settings={"snapshot-count"="6000"}'
   for member in m1 m2 m3; do runs_with "$member" --snapshot-count=6000; done
@@ -296,7 +298,7 @@ declared() {
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 2.3.8 3.0.17 3.2.32 3.3.27 3.4.23 3.5.33 3.6.14 3.7.1
 BAD_VERSION=3.7.1 BAD_BESIDE=3.6.14 bad_release "$WORK/exits" EVERYWHERE=0 HANGS=0
-# With names of parts: only these.
+# Arguments select the parts to run.
 for part in "${@:-from_2_3_to_3_0 from_3_2_to_3_3 from_3_3_to_3_4 from_3_4_to_3_5 from_3_5_to_3_6 from_3_6_to_3_7 declared}"; do
   for one in $part; do
     say "${one//_/ }"

@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
-# Two of three members are down: one alone would wait for quorum in vain. apply
-# starts both at once, on the binaries that are in place. No upgrade begins before.
+# Two of three members are down, so one started alone would never get a quorum. Apply starts both at once on their
+# current binaries, and no upgrade starts before that.
 # suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh
 . "$TESTS/specs/lib.sh"
 
-# The member that leads, by what etcd says in the v2 API.
+# Prints the leader according to the v2 API.
 leader() {
   local member
   for member in m1 m2 m3; do
@@ -16,9 +16,8 @@ leader() {
 }
 has_one_leader() { [[ $(leader | wc -l) == 1 ]]; }
 
-# two_down VERSION: all but the leader are killed: what still serves says that it
-# leads (for a moment, or, in old versions, for good). Without the v2 API, all but
-# m3. Who serves is $UP, those that are down are $DOWN.
+# two_down VERSION: kills every member but the leader, which still claims to lead (briefly, or forever in old versions).
+# Without the v2 API, kills every member but m3. Sets $UP to the survivor and $DOWN to the others.
 two_down() {
   local member
   UP=m3
@@ -30,7 +29,7 @@ two_down() {
   for member in "${DOWN[@]}"; do end_by_hand "$member" KILL; done
 }
 
-# starts_both VERSION: the plan says so, and names no leader.
+# starts_both VERSION: checks that the plan starts both members and names no leader.
 starts_both() {
   run_expect 2 quorate plan -detailed-exitcode -var "release=$1" -json
   assert_eq "$(jq -r '.plan.steps // [.plan.rungs[].steps[]] | .[0].action | .type + " " + (.members | join(" "))' "$WORK/OUT")" \
@@ -41,10 +40,10 @@ starts_both() {
   assert_contains "$OUT" "2 members to start"
 }
 
-# The same version: apply only starts them.
+# With an unchanged version, apply only starts the members.
 brought_up() {
   local version=$1 before
-  say "$version: brought up"
+  say "$version: restarted"
   use_process_spec "up-$version" 'verify = "hash"'
   apply "$version"
   two_down "$version"
@@ -54,13 +53,13 @@ brought_up() {
   before=$(pid_of "$UP")
   apply "$version"
   assert_eq "$(pid_of "$UP")" "$before" "the process of $UP, which was up"
-  assert_eq "$(running | wc -l)" 3 "members that run"
+  assert_eq "$(running | wc -l)" 3 "running members"
   "$TESTS/cluster/stop" "$SPEC"
 }
 
-# A rung begins when somebody has brought them up.
+# A rung starts only after the members are up again.
 upgraded() {
-  say "$1 -> $2: refused, brought up, then upgraded"
+  say "$1 -> $2: refused, restarted, then upgraded"
   use_process_spec "rung-$1" 'verify = "hash"'
   apply "$1"
   "put_data_$3" "$(endpoint m1)"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# More than 50 MB of v2 data: after each member the guide's wait, as the spec
-# sets it, in the plan and kept by apply.
+# With more than 50 MB of v2 data, the etcd guide requires a wait after each member. The plan shows the wait that the
+# spec sets, and apply honors it.
 # suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
@@ -9,7 +9,7 @@
 
 values=60 value_bytes=500000
 
-# In a raft snapshot each value stands twice: as a key, and in the history of events.
+# A raft snapshot contains each value twice: as a key and in the event history.
 fill() {
   local i
   head -c "$value_bytes" /dev/zero | tr '\0' v >"$WORK/value"
@@ -26,11 +26,11 @@ apply 2.1.1
 run_expect 2 quorate plan -detailed-exitcode -var release=2.2.5
 assert_not_contains "$OUT" "settle"
 fill
-# Small ones, until there is a raft snapshot of all this; not so many that the large ones leave the history.
+# Write small values until a raft snapshot covers everything, but not so many that the large ones leave the history.
 for i in {1..160}; do curl -fsS -m 20 -o /dev/null -X PUT -d "value=$i" "$(endpoint m1)/v2/keys/small"; done
 start_writer settle "$(endpoints)" --workers 1 --readers 1
 for member in m1 m2 m3; do wait_for 30 "$member has a raft snapshot over 50 MB" has_large_snapshot "$member"; done
-# 2.1 says that it is not while it writes one.
+# 2.1 reports itself unhealthy while it writes a snapshot.
 for member in m1 m2 m3; do wait_for 60 "$member is healthy" answers "$member"; done
 say "plan"
 run_expect 2 quorate plan -detailed-exitcode -var release=2.2.5
@@ -42,7 +42,7 @@ assert_eq "$gates" '["3s","3s","3s"]' "settle gates"
 say "apply"
 apply 2.2.5
 stop_writer settle
-# Each member that was swapped was left alone for these 3 s.
+# The run waited 3 s after each member.
 waits=$(jq -r 'select(.entry == "step-done" and .waited_ms >= 3000) | .step' "$(journal)" | wc -l)
 assert_eq "$waits" 3 "waits of 3 s or more"
 echo "note: $(($(snapshot_bytes m1) / 1024 / 1024)) MB of v2 data"

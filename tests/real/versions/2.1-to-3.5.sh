@@ -1,8 +1,7 @@
 #!/usr/bin/env bash
-# From 2.1.1 to 3.5.33 by one apply under writing clients, with keys of the v2 API from
-# the start and of v3 from the moment that 3.0 serves it: all of both are there at the
-# end, and in the backup of each rung. 3.4 is told to go on serving v2, and what 3.5
-# could not follow in logs that begin on 2.1 is cleared.
+# Upgrades from 2.1.1 to 3.5.33 in one apply under writing clients, with v2 keys from the start and v3 keys as soon as
+# 3.0 serves them. All keys are present at the end and in each rung's backup. 3.4 is configured to keep serving v2, and
+# log entries from 2.1 that 3.5 cannot replay are cleared.
 # suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
@@ -11,7 +10,7 @@
 
 runs() { find "$SPEC/.quorate/runs" -name journal.jsonl | wc -l; }
 serves_v3() { [[ $(curl -fsS -m 2 "$(endpoint m1)/version" | text_field etcdcluster) == 3.* ]] && etcdctl3 put data/first v3; }
-# What each backup holds, oldest first.
+# Prints which stores each backup contains, oldest first.
 backups() {
   local manifest
   for manifest in "$SPEC"/.quorate/backups/*/manifest.json; do
@@ -19,7 +18,7 @@ backups() {
   done | paste -sd' '
 }
 
-# The command that each report has for its backup leads to a plan, which nobody approves here.
+# The restore command in each report produces a plan, which the test declines.
 backups_can_be_restored() {
   local report command number=0
   for report in "$SPEC"/.quorate/runs/*/report.html; do
@@ -58,7 +57,7 @@ at_version 3.5.33
 nothing_left 3.5.33
 for member in m1 m2 m3; do assert_eq "$(data_v2 "$(endpoint "$member")")" "$V2" "v2 data of $member"; done
 assert_eq "$(data_v3)" "$V3" "v3 data"
-assert_eq "$(backups)" "v2 v2 v2 v2+v3 v2+v3 v2+v3 v2+v3 v2+v3" "what the backups hold"
+assert_eq "$(backups)" "v2 v2 v2 v2+v3 v2+v3 v2+v3 v2+v3 v2+v3" "backup contents"
 backups_can_be_restored
 refused 3.6.14 no-v2-content "keys of the v2 API"
 echo "note: $(runs) runs from 2.1.1 to 3.5.33, with v2 keys"

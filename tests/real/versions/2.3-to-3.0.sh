@@ -1,14 +1,13 @@
 #!/usr/bin/env bash
-# The rung 2.3 -> 3.0, where a member that has run 3.0 cannot go back with its
-# data: it leaves the cluster and joins it again, empty, with its 2.3. By itself
-# where 3.0 does not come up; by rollback, of two members, of one, and killed in
-# the middle of it. Under a writing client.
+# The rung from 2.3 to 3.0, under a writing client. A member that has run 3.0 cannot roll back with its data, so it
+# leaves the cluster and rejoins empty on 2.3. This happens automatically if 3.0 fails to start, and through `rollback`
+# for two members, for one, and when that is killed halfway.
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh
 . "$TESTS/specs/lib.sh"
 
-# By whoever answers.
+# Asks the first member that responds.
 members_listed() {
   local member
   for member in m1 m2 m3; do
@@ -16,25 +15,25 @@ members_listed() {
   done
 }
 ids() { members_listed | jq -r '.members[] | select(.name != "") | .id'; }
-# The member that a run has stopped first; last.
+# Prints the members that the last run stopped, in order.
 stopped() { jq -r 'select(.entry == "intent" and .effect.operation.type == "stop") | .effect.member' "$(journal)"; }
-# Nothing was deleted: what it had under 3.0 is beside its data, and no note is left.
+# Checks that the 3.0 data was moved aside rather than deleted, and that no marker file is left.
 set_aside() {
   local aside=("$SPEC/members/$1"/data.quorate-replaced-*)
   assert_file "${aside[-1]}/member/snap/db"
   assert_no_file "$SPEC/members/$1/data/member/snap/db"
   assert_no_file "$SPEC/members/$1/data.quorate-replacing"
 }
-three_members() { assert_eq "$(ids | grep -c .)" 3 "members that are listed"; }
+three_members() { assert_eq "$(ids | grep -c .)" 3 "listed members"; }
 
 a_new_binary_does_not_come_up() {
   local before first was others
   before=$(running)
   run_expect 1 quorate apply -auto-approve -var release=3.0.17 -var "releases=$WORK/briefly"
   first=$(stopped)
-  assert_eq "$(wc -l <<<"$first")" 1 "members that were stopped: $first"
+  assert_eq "$(wc -l <<<"$first")" 1 "stopped members: $first"
   was=$(jq -r 'select(.entry == "outcome" and .effect.effect == "put-back") | .result.detail.kind' "$(journal)")
-  assert_eq "$was" readded "how it was put back"
+  assert_eq "$was" readded "the kind of rollback"
   assert_contains "$OUT" "and added again, empty, with its old binary"
   set_aside "$first"
   three_members
@@ -42,7 +41,7 @@ a_new_binary_does_not_come_up() {
   assert_eq "$(running | grep -v "/$first/etcd")" "$others" "the other members' processes"
   at_version 2.3.8
   nothing_left 2.3.8
-  # What it said for one start is in nobody's configuration.
+  # The option for joining applied to one start only, and is not in the configuration.
   assert_not_contains "$(cat "$SPEC/members/$first/args")" existing
   end_by_hand "$first"
   run_expect 0 quorate apply -auto-approve -var release=2.3.8
@@ -56,27 +55,27 @@ two_up_and_back() {
   assert_contains "$OUT" "goes back to 2.3 without its data"
   run_expect 0 quorate apply -auto-approve -var release=3.0.17 -var hold_before=no-return
   assert_contains "$OUT" "the spec sets hold_before"
-  assert_eq "$(stopped | wc -l)" 2 "members that were stopped"
+  assert_eq "$(stopped | wc -l)" 2 "stopped members"
   run_expect 0 quorate rollback -auto-approve -var release=3.0.17
-  note_done "two back: "
+  note_done "two members rolled back: "
   at_version 2.3.8
   three_members
   after=$(ids)
-  assert_eq "$(grep -cFxf <(echo "$before") <<<"$after")" 1 "ids that stayed"
+  assert_eq "$(grep -cFxf <(echo "$before") <<<"$after")" 1 "unchanged member ids"
   for member in $(stopped); do set_aside "$member"; done
 }
 
-# killed_at ENTRY EFFECT: a rollback is killed there.
+# killed_at ENTRY EFFECT MEMBER: kills a rollback at that journal entry.
 killed_at() {
   in_background rollback -auto-approve -var release=3.0.17
   journal_reaches "$RUN" 1 "$(entry_of "$1" "$2")"
   kill -9 "$RUN" 2>/dev/null || true
   wait "$RUN" 2>/dev/null || true
-  wait_for 60 "what it had begun on the hosts has ended" scripts_ended
+  wait_for 60 "the host scripts have exited" scripts_ended
   assert_file "$SPEC/members/$3/data.quorate-replacing"
 }
 
-# One member up; its way back is killed twice, and gone on with.
+# Upgrades one member, then kills its rollback twice and resumes it.
 killed_twice() {
   local member status=0
   in_background apply -auto-approve -var release=3.0.17
@@ -85,12 +84,12 @@ killed_twice() {
   wait "$RUN" || status=$?
   assert_eq "$status" 130 "exit status of apply"
   member=$(stopped)
-  assert_eq "$(wc -l <<<"$member")" 1 "members that were stopped: $member"
+  assert_eq "$(wc -l <<<"$member")" 1 "stopped members: $member"
   killed_at outcome leave-cluster "$member"
   run_expect 2 quorate status -var release=3.0.17
   assert_contains "$OUT" "the re-adding of $member, back to 2.3.8, is under way"
   killed_at intent set-data-aside "$member"
-  # The note says it all; what finishes it need not be what began it.
+  # The marker file is enough, so a different command without the state directory can finish it.
   mv "$SPEC/.quorate" "$WORK/state"
   run_expect 0 quorate apply -auto-approve -var release=3.0.17
   rm -rf "$SPEC/.quorate"
@@ -100,28 +99,28 @@ killed_twice() {
   set_aside "$member"
 }
 
-# With it off the list all others would run 3.0: the last one is not put back.
+# The last member is not rolled back, because removing it would leave only 3.0 members.
 the_last_one_does_not_come_up() {
   local last
   run_expect 0 quorate apply -auto-approve -var release=3.0.17 -var hold_before=no-return
   run_expect 1 quorate apply -auto-approve -var release=3.0.17 -var "releases=$WORK/briefly"
   last=$(stopped)
-  assert_eq "$(wc -l <<<"$last")" 1 "members that were stopped: $last"
+  assert_eq "$(wc -l <<<"$last")" 1 "stopped members: $last"
   assert_contains "$OUT" "of the other members none runs 2.3"
   assert_contains "$OUT" "mend what keeps $last from coming up"
   assert_no_file "$SPEC/members/$last/data.quorate-replacing"
   three_members
   run_expect 1 quorate rollback -auto-approve -var release=3.0.17
   assert_contains "$OUT$ERR" way-back-by-adding-again
-  # Somebody mends what kept it from coming up.
+  # Fix the cause of the failed start.
   cp "$("$TESTS/fixtures/get" 3.0.17)/etcd" "$SPEC/members/$last/etcd.good"
   mv "$SPEC/members/$last/etcd.good" "$SPEC/members/$last/etcd"
 }
 
-# The points of all members have never seen 3.0: put back all together they are 2.3 again.
+# The rollback points predate 3.0, so restoring all of them gives a 2.3 cluster again.
 points_of_all() {
   run_expect 0 quorate rollback -points -auto-approve -var release=3.0.17
-  note_done "by the rollback points: "
+  note_done "to rollback points: "
   assert_contains "$OUT" "data is consistent on 3 members, compared key by key"
   at_version 2.3.8
   assert_eq "$(data_v2 "$(endpoint m2)")" "$V2" "v2 data"
@@ -134,13 +133,13 @@ apply 2.3.8
 put_data_v2 "$(endpoint m1)"
 V2=$(data_v2 "$(endpoint m2)")
 start_writer w "$(endpoints)" --api v2
-say "3.0 does not come up"
+say "3.0 fails to start"
 a_new_binary_does_not_come_up
-say "two up and back"
+say "upgrade two members, then roll back"
 two_up_and_back
-say "one up, and killed on the way back: left, and not added; added, and not started"
+say "upgrade one member, and kill its rollback after the removal and before the start"
 killed_twice
-say "the last one does not come up"
+say "the last member fails to start"
 the_last_one_does_not_come_up
 say "up"
 apply 3.0.17
@@ -149,5 +148,5 @@ stop_writer w
 assert_eq "$(data_v2 "$(endpoint m2)")" "$V2" "v2 data"
 run_expect 1 quorate rollback -auto-approve -var release=3.0.17
 assert_contains "$OUT$ERR" "-points"
-say "completed, and back by the rollback points"
+say "roll back a completed upgrade to the rollback points"
 points_of_all

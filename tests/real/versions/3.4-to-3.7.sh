@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Three rungs by one apply, 3.4.23 to 3.7.1, on a quiet cluster that was born on 3.4 and was asked for its health all its
-# life: each of these questions has left an entry in its log on which 3.6 and 3.7 end.
+# Three rungs in one apply, from 3.4.23 to 3.7.1, on an idle cluster that was created on 3.4 and has received health
+# requests. Each request left a log entry that makes 3.6 and 3.7 exit.
 # suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
-# Every rung by itself, under a writing client: one member up and back, two up, held
-# before the last, and back, then all up. (2.3 -> 3.0, where no binary can be put back:
-# its own test. That the old binary refuses what the new one has written: the tests of
-# the knowledge, real/harness/rust-tests.sh.) Up to 3.3; the others with from-3.3, as real/versions/every-pair-from-3.3.sh has it.
+# Tests each rung separately, under a writing client: upgrade one member and roll back, upgrade two and roll back from
+# the pause, then upgrade all. Covers the rungs up to 3.3, or the later ones with the argument from-3.3.
+#
+# 2.3 -> 3.0 has its own test, because it has no binary rollback. The knowledge tests (real/harness/rust-tests.sh) check
+# that an old binary rejects data that the new one wrote.
 # suite: full
 # runs: first
 # shellcheck source=tests/lib.sh
@@ -12,16 +13,16 @@
 # shellcheck source=tests/specs/rollback.sh
 . "$TESTS/specs/rollback.sh"
 
-# who_runs: how many members run which version, such as `2 3.1.20, 1 3.2.32`.
+# Prints how many members run each version, such as `2 3.1.20, 1 3.2.32`.
 who_runs() {
   local member
   for member in m1 m2 m3; do curl -fsS -m 2 "$(endpoint "$member")/version" | text_field etcdserver; done |
     sort | uniq -c | awk '{ printf "%s%s %s", sep, $1, $2; sep = ", " }'
 }
 
-# back FROM TO NUMBER COMMAND...: so many members are on TO, and are put back.
+# back FROM TO NUMBER COMMAND...: checks that NUMBER members run TO, and rolls them back with COMMAND.
 back() {
-  assert_eq "$(who_runs)" "$(printf '%s\n%s\n' "$((3 - $3)) $1" "$3 $2" | awk '{ printf "%s%s", sep, $0; sep = ", " }')" "on the way"
+  assert_eq "$(who_runs)" "$(printf '%s\n%s\n' "$((3 - $3)) $1" "$3 $2" | awk '{ printf "%s%s", sep, $0; sep = ", " }')" "versions before the rollback"
   run_expect 0 quorate "${@:4}" -auto-approve
   at_version "$1"
 }
@@ -46,12 +47,12 @@ rung() {
   back "$from" "$to" 1 rollback -var "release=$to"
 
   run_expect 0 quorate apply -auto-approve -var "release=$to" -var hold_before=no-return
-  # Whoever declares what was there before means the same.
+  # Declaring the previous version also rolls back.
   back "$from" "$to" 2 apply -var "release=$from"
 
   apply "$to"
   at_version "$to"
-  # Of 3.8 there are only pre-releases: here it is tried on the way down as well.
+  # 3.8 has only pre-releases, so its downgrade is tested here too.
   if [[ $to == *-* ]]; then
     apply "$from"
     at_version "$from"
@@ -61,28 +62,28 @@ rung() {
   "$TESTS/cluster/stop" "$SPEC"
 }
 
-# wrote_first HAZARD: the last run has put one key and deleted it again, and nothing of it is left.
+# wrote_first HAZARD: checks that the last run put one key and deleted it again.
 wrote_first() {
   assert_eq "$(jq -r '.rungs[].steps[].action | select(.type == "first-write").hazard' "$(dirname "$(journal)")/plan.json")" "$1" "the hazard"
   assert_eq "$(jq -r 'select(.entry == "outcome" and .effect.effect == "first-write").result.detail.revision' "$(journal)")" 3 "revision"
   assert_eq "$(etcdctl3 get --prefix '' --keys-only)" "" "keys"
 }
 
-# 3.5 takes members for removed ones where it replays the whole log into a database that was never written; 3.1.17 and later
-# panic where a raft snapshot is ahead of such a database.
+# 3.5 treats members as removed if it replays the whole log into a database that was never written. 3.1.17 and later
+# panic if a raft snapshot is ahead of such a database.
 nothing_written() {
   say "nothing written before 3.5"
   use_process_spec unwritten 'soak = "0s"' 'verify = "hash"'
   apply 3.4.23
   apply 3.5.33
   wrote_first members-taken-for-removed
-  ! grep -h "Removing zombie member" "$SPEC"/members/*/log || fail "members were taken for removed ones"
+  ! grep -h "Removing zombie member" "$SPEC"/members/*/log || fail "members were treated as removed"
   "$TESTS/cluster/stop" "$SPEC"
 
   say "only v2 keys before 3.1"
   local i
   use_process_spec onlyv2 'soak = "0s"' 'verify = "hash"' 'v2_settle = "0s"' 'settings = { snapshot-count = "40" }'
-  # Each read through quorum is an entry of 3.0's log: the backup wants a pause between two raft snapshots.
+  # Each quorum read adds a log entry in 3.0, and the backup needs a gap between two raft snapshots.
   sed -i 's/^  rollout {/&\n    availability = "off"/' "$SPEC/cluster.hcl"
   apply 3.0.17
   put_data_v2 "$(endpoint m1)"
@@ -98,10 +99,10 @@ cluster_version_is() {
   [[ $(for member in m1 m2 m3; do curl -fsS -m 2 "$(endpoint "$member")/version" | text_field etcdcluster; done | sort -u) == "$1" ]]
 }
 
-# Where it has done so, the backup tells: nobody is stopped for 3.6.
+# If that has already happened, the backup detects it before any member is stopped for 3.6.
 taken_for_removed() {
   local member release
-  say "members that the database takes for removed"
+  say "members that the database marks as removed"
   use_process_spec removed 'soak = "0s"' 'settings = { snapshot-count = "2000" }'
   apply 3.4.23
   release=$("$TESTS/fixtures/get" 3.5.33)
@@ -109,7 +110,7 @@ taken_for_removed() {
     end_by_hand "$member"
     cp --remove-destination "$release/etcd" "$SPEC/members/$member/etcd"
     start_by_hand "$member"
-    wait_for 30 "$member answers" answers "$member"
+    wait_for 30 "$member responds" answers "$member"
   done
   wait_for 30 "the cluster is at 3.5" cluster_version_is 3.5.0
   etcdctl3 put written too-late >/dev/null

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Several minors in one apply, under a writing client: rung by rung, each with its
-# backup and its run; stopped after a rung by -until and by Ctrl-C, and gone on with.
+# Upgrades across several minor versions in one apply, under a writing client. Each rung gets its own backup and run.
+# The upgrade is stopped after a rung by -until and by Ctrl-C, and then continued.
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh
@@ -8,7 +8,7 @@
 
 runs() { find "$SPEC/.quorate/runs" -name journal.jsonl | wc -l; }
 backups() { find "$SPEC/.quorate/backups" -mindepth 1 -maxdepth 1 -type d | wc -l; }
-# runs_on N: a run beyond N has stopped a member.
+# runs_on N: succeeds once a run after the Nth has stopped a member.
 runs_on() { [[ $(runs) -gt $1 ]] && grep -q '"type":"stop"' "$(journal)"; }
 
 from_3_0_to_3_5() {
@@ -19,21 +19,21 @@ from_3_0_to_3_5() {
   v3=$(data_v3)
   start_writer v3 "$(endpoints)" --api v3
 
-  say "not on the way"
+  say "-until with a version that is not on the path"
   run_expect 1 quorate apply -auto-approve -var release=3.5.33 -until 3.6
   assert_contains "$ERR" "no rung of this plan leads to 3.6, only to 3.1, 3.2, 3.3, 3.4, 3.5"
   at_version 3.0.17
 
-  say "until 3.2, held before each point of no return"
+  say "until 3.2, pausing before each point of no return"
   local hold=(-auto-approve -var release=3.5.33 -until 3.2 -var hold_before=no-return)
   run_expect 0 quorate apply "${hold[@]}"
-  assert_eq "$(running | wc -l)" 3 "members that run"
+  assert_eq "$(running | wc -l)" 3 "running members"
   assert_eq "$(grep -c '^Done in ' "$WORK/OUT" || true)" 0 "rungs done"
   run_expect 0 quorate apply "${hold[@]}"
   assert_eq "$(grep -c '^Done in ' "$WORK/OUT")" 1 "rungs done"
   assert_eq "$(jq -r 'select(.entry == "run-ended") | .ending.ending' "$(journal)")" held "the second rung"
   run_expect 0 quorate apply -auto-approve -json -var release=3.5.33 -until 3.2
-  assert_eq "$(jq -r 'select(.type == "plan") | .plan.summary.to' "$WORK/OUT")" 3.2.32 "what is planned"
+  assert_eq "$(jq -r 'select(.type == "plan") | .plan.summary.to' "$WORK/OUT")" 3.2.32 "the planned version"
   at_version 3.2.32
 
   run_expect 0 quorate plan -detailed-exitcode -var release=3.5.33 -until 3.2
@@ -50,20 +50,20 @@ from_3_0_to_3_5() {
   wait_for 60 "the second rung stops a member" runs_on $((before + 1))
   run_expect 0 quorate runs -var release=3.5.33
   assert_contains "$OUT" "goes on right now"
-  [[ $OUT != *"the controller died"* ]] || fail "the run of the second rung is taken for dead: $OUT"
+  [[ $OUT != *"the controller died"* ]] || fail "the run of the second rung is reported as dead: $OUT"
   pkill -INT -f "$QUORATE.*apply $WORK/climb.plan"
   local status=0
   wait "$pid" || status=$?
   assert_eq "$status" 130 "exit status"
   assert_contains "$(cat "$WORK/climb.out")" "3.3.27"
 
-  say "the rest"
+  say "the remaining rungs"
   apply 3.5.33
   stop_writer v3
   at_version 3.5.33
   run_expect 0 quorate report -var release=3.5.33
   grep -q 'href="../[^"]*/report.html">3.3.27 to 3.4.23' "$(find "$SPEC/.quorate/runs" -name report.html | sort | tail -n 1)" ||
-    fail "the report of the last rung does not lead to the one before"
+    fail "the report of the last rung does not link to the previous one"
   assert_eq "$(data_v3)" "$v3" "v3 data"
   echo "note: $(runs) runs, $(backups) backups from 3.0.17 to 3.5.33"
 }

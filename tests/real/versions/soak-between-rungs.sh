@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A climb waits between two rungs where the spec says so; Ctrl-C ends it there.
+# A multi-version upgrade waits between rungs if the spec sets rung_soak, and Ctrl-C ends it there.
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
 # shellcheck source=tests/specs/lib.sh

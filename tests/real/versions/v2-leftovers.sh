@@ -1,8 +1,7 @@
 #!/usr/bin/env bash
-# 3.4.23 -> 3.7.1 in one declaration, on a cluster that was born on 3.4, is quiet, and
-# is asked for its health all its life: what 3.6 and 3.7 cannot read is in its logs.
-# Without the cure the first new member ends at its start and is put back; with it
-# all rungs are climbed under a writing client, which loses nothing.
+# Upgrades from 3.4.23 to 3.7.1 on an idle cluster that was created on 3.4 and has received health requests, so its logs
+# contain entries that 3.6 and 3.7 cannot read. Without clearing them, the first upgraded member exits at startup and is
+# rolled back. With clearing, every rung succeeds under a writing client, which loses nothing.
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../lib.sh"
@@ -13,7 +12,7 @@ snapshots() { find "$SPEC/members" -path '*/data/member/snap/*.snap' | wc -l; }
 clearing() { jq -r 'select(.entry == "outcome" and .effect.effect == "take-raft-snapshots") | .result.result' "$(journal)"; }
 cleared() { jq -c 'select(.entry == "outcome" and .effect.effect == "take-raft-snapshots") | .result.detail' "$(journal)"; }
 
-# Knowledge of one's own that knows both hazards, and clears neither.
+# Custom knowledge that describes both hazards but does not clear them.
 own_modules() {
   local rung own=$WORK/own
   cp -r "$REPO/modules" "$own"
@@ -29,21 +28,22 @@ with_own_modules() {
   rm "$SPEC/own.hcl"
 }
 
-# fails_without VERSION WORD: the first member ends at its start and is put back; nothing is lost, and the cause is named.
+# fails_without VERSION WORD: checks that the first member exits at startup and is rolled back, and that the cause is
+# named.
 fails_without() {
   with_own_modules run_expect 1 quorate apply -auto-approve -var "release=$1"
   assert_contains "$OUT$ERR" "$2"
   assert_contains "$OUT$ERR" "For the fix, see \`quorate explain leftover-v2-entries-${1%.*}\`"
-  assert_eq "$(jq -r 'select(.entry == "run-ended") | .ending.rolled_back != null' "$(journal)")" true "a member was put back"
-  assert_eq "$(running | wc -l)" 3 "members that run"
+  assert_eq "$(jq -r 'select(.entry == "run-ended") | .ending.rolled_back != null' "$(journal)")" true "a member was rolled back"
+  assert_eq "$(running | wc -l)" 3 "running members"
 }
 
-# cleared_by COUNT: the last run has made about as many no-ops, and each member has a raft snapshot since.
+# cleared_by COUNT: checks that the last run made about COUNT no-ops, and that each member now has a raft snapshot.
 cleared_by() {
   local no_ops
   no_ops=$(cleared | jq .no_ops)
   assert_at_most "$no_ops" "$(($1 + 2000))" "raft no-ops"
-  assert_at_most "$(($1 - no_ops))" "$(($1 / 2))" "no-ops short of $1, of which other writes may spare some"
+  assert_at_most "$(($1 - no_ops))" "$(($1 / 2))" "shortfall from $1 no-ops (other writes can replace some)"
   [[ $(snapshots) -ge 3 ]] || fail "raft snapshots: $(snapshots)"
 }
 
@@ -59,23 +59,23 @@ born_on_3_4() {
   assert_contains "$OUT" "clears leftover-v2-entries-3.6"
   assert_contains "$OUT" "clears leftover-v2-entries-3.7"
   apply 3.5.33
-  assert_eq "$(snapshots)" 0 "raft snapshots before the cure"
-  say "3.6 without the cure"
+  assert_eq "$(snapshots)" 0 "raft snapshots before clearing"
+  say "3.6 without clearing"
   fails_without 3.6.14 "detected disallowed v2 WAL"
   at_version 3.5.33
-  say "left off in its middle"
+  say "interrupted while clearing"
   in_background apply -auto-approve -var release=3.7.1 -until 3.6
   journal_reaches "$RUN" 1 "$(entry_of intent take-raft-snapshots)"
   kill -INT "$RUN"
   run_ended 130
   assert_eq "$(clearing)" left-off
-  say "3.6 and 3.7 with it"
+  say "3.6 and 3.7 with clearing"
   start_writer quiet "$(endpoints)" --api v3
   began=$SECONDS
   run_expect 0 quorate apply -auto-approve -var release=3.7.1 -until 3.6
   note_done
   cleared_by 100000
-  # The snapshots also cover the v2 entries that 3.5 wrote as it started.
+  # The snapshots also cover the v2 entries that 3.5 wrote at startup.
   apply 3.7.1
   assert_eq "$(clearing)" skipped "clearing the log before 3.7"
   echo "note: 3.5.33 to 3.7.1 in $((SECONDS - began)) s"
@@ -93,7 +93,7 @@ born_on_3_5() {
   put_data_v3
   v3=$(data_v3)
   ask_for_health
-  say "a cluster created on 3.5 needs no no-ops, and its plan knows of open watches"
+  say "a cluster created on 3.5 needs no no-ops, and its plan reports open watches"
   etcdctl3 watch data/1 >/dev/null 2>&1 &
   wait_for 20 "the plan counts the watch" plan_mentions "open watch streams (1 now)"
   pkill -P $!
@@ -101,41 +101,41 @@ born_on_3_5() {
   apply 3.6.14
   assert_eq "$(clearing)" skipped
   assert_eq "$(snapshots)" 0 "raft snapshots"
-  say "3.7 without the cure"
+  say "3.7 without clearing"
   fails_without 3.7.1 "unmarshal should never fail"
   at_version 3.6.14
-  say "3.7 with it"
+  say "3.7 with clearing"
   apply 3.7.1
   cleared_by 10000
   at_version 3.7.1
   assert_eq "$(data_v3)" "$v3" "v3 data"
 }
 
-# with_v2_api WORD...: some requests to the v2 API of m1, which serves it for that moment only.
+# with_v2_api CMD...: runs CMD while m1 temporarily serves the v2 API.
 with_v2_api() {
   end_by_hand m1
   printf '%s\n' --enable-v2=true >>"$SPEC/members/m1/args"
   start_by_hand m1
-  wait_for 20 "m1 answers" answers m1
+  wait_for 20 "m1 responds" answers m1
   "$@"
   run_expect 1 quorate plan -var release=3.6.14
   assert_contains "$OUT$ERR" v2-api-off
   end_by_hand m1
   sed -i '$d' "$SPEC/members/m1/args"
   start_by_hand m1
-  wait_for 20 "m1 answers" answers m1
+  wait_for 20 "m1 responds" answers m1
 }
 
 put_v2() { curl -fsS -m 5 -o /dev/null -X PUT -d value=x "${@:2}" "$(endpoint m1)/v2/keys/$1"; }
 
-# While there is a key that expires, each log says so again and again: of other keys in it nothing is sure.
+# While a key with a TTL exists, the log keeps getting SYNC entries, so it no longer proves that other keys exist.
 put_v2_beside_one_that_expires() {
   put_v2 for-now -d ttl=1
   sleep 2
   put_v2 left
 }
 
-# A key of the v2 API that nobody can see any more: the plan counts it; given up, it is gone after one apply.
+# A v2 key that no API shows any more. The plan counts it, and one apply deletes it if the spec allows that.
 with_v2_keys() {
   use_process_spec keys 'soak = "0s"' 'verify = "hash"' 'settings = { snapshot-count = "2000" }'
   apply 3.5.33
@@ -149,7 +149,7 @@ with_v2_keys() {
   at_version 3.6.14
 }
 
-# One that the members' files did not tell of: found by the raft snapshot, before anybody is stopped.
+# A key that the members' files did not reveal is found in the raft snapshot, before any member is stopped.
 with_v2_keys_out_of_sight() {
   local before
   use_process_spec unseen 'soak = "0s"' 'verify = "hash"' 'settings = { snapshot-count = "2000" }'
@@ -160,7 +160,7 @@ with_v2_keys_out_of_sight() {
   assert_contains "$OUT" "of the v2 API are in the v2 store still"
   assert_eq "$(running)" "$before" "processes"
   assert_contains "$OUT" 'settings = { enable-v2 = "true" }'
-  # As it says: the members serve them again, then they are given up.
+  # Follow the hint: serve the keys again, then delete them.
   apply 3.5.33 -var settings_policy=rewrite -var 'settings={ snapshot-count = "2000", enable-v2 = "true" }'
   assert_contains "$(curl -fsS -m 5 "$(endpoint m2)/v2/keys/left")" '"value":"x"'
   run_expect 0 quorate apply -auto-approve -var release=3.6.14 -var settings_policy=rewrite -var v2_content=delete
@@ -168,7 +168,8 @@ with_v2_keys_out_of_sight() {
   at_version 3.6.14
 }
 
-# Keys that all members serve: refused, until the spec gives them up; then they are in a backup, and gone.
+# Keys that all members serve block the upgrade until the spec allows deleting them. They are then backed up and
+# deleted.
 given_up() {
   local member given=(-var release=3.6.14 -var settings_policy=rewrite -var v2_content=delete) runs
   use_process_spec given_up 'soak = "0s"' 'verify = "hash"' 'settings = { snapshot-count = "200" }'
@@ -178,18 +179,18 @@ given_up() {
     end_by_hand "$member"
     echo --enable-v2=true >>"$SPEC/members/$member/args"
     start_by_hand "$member"
-    wait_for 20 "$member answers" answers "$member"
+    wait_for 20 "$member responds" answers "$member"
   done
-  # Often enough for a raft snapshot: what follows is in the log alone.
+  # Write enough for a raft snapshot, so that the later keys are only in the log.
   curl -fsS -m 60 -X PUT -d value=x "$(endpoint m1)/v2/keys/a%20dir/key?time=[1-210]" >/dev/null
   wait_for 20 "a raft snapshot" compgen -G "$SPEC/members/m1/data/member/snap/*.snap"
-  # No listing shows what begins with _: fleet kept all of its units there.
+  # Listings hide names that start with _, which is where fleet stored all its units.
   curl -fsS -m 5 -o /dev/null -X PUT -d value=x "$(endpoint m1)/v2/keys/_coreos.com/fleet/job/a"
-  # The log names a hidden key that is gone, below what is no directory any more.
+  # The log names a deleted hidden key, under a path that is no longer a directory.
   curl -fsS -m 5 -o /dev/null -X PUT -d value=x "$(endpoint m1)/v2/keys/key/_gone"
   curl -fsS -m 5 -o /dev/null -X DELETE "$(endpoint m1)/v2/keys/key?recursive=true"
   curl -fsS -m 5 -o /dev/null -X PUT -d value=x "$(endpoint m1)/v2/keys/key"
-  # What else there is: 3.6 ends at its start on these as well. The role guest etcd makes by itself.
+  # 3.6 also exits at startup on empty directories, users and roles. etcd creates the guest role itself.
   curl -fsS -m 5 -o /dev/null -X PUT -d dir=true "$(endpoint m1)/v2/keys/empty"
   curl -fsS -m 5 -o /dev/null -X PUT -H 'Content-Type: application/json' -d '{"user":"root","password":"x"}' "$(endpoint m1)/v2/auth/users/root"
   curl -fsS -m 5 -o /dev/null -X PUT "$(endpoint m1)/v2/auth/enable"
@@ -211,7 +212,7 @@ own_modules
 if [[ $# -gt 0 ]]; then "$@" && exit; fi
 born_on_3_5
 "$TESTS/cluster/stop" "$SPEC"
-say "keys of the v2 API"
+say "v2 keys"
 with_v2_keys
 "$TESTS/cluster/stop" "$SPEC"
 rest_only_in_full_suite
@@ -219,5 +220,5 @@ born_on_3_4
 "$TESTS/cluster/stop" "$SPEC"
 with_v2_keys_out_of_sight
 "$TESTS/cluster/stop" "$SPEC"
-say "keys of the v2 API that are given up"
+say "v2 keys that the spec allows deleting"
 given_up

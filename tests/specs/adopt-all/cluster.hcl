@@ -1,4 +1,4 @@
-# A cluster that somebody else installed in unusual places.
+# An adopted cluster with unusual paths.
 
 variable "release" {
   type = string
@@ -31,7 +31,7 @@ variable "client" {
 variable "pki" {
   type        = string
   default     = null
-  description = "A folder on the controller with ca.crt, client.crt and client.key."
+  description = "A directory on the controller with ca.crt, client.crt and client.key."
 }
 
 variable "data_dir" {

@@ -1,4 +1,4 @@
-# A cluster that somebody else installed: what most specs look like.
+# An adopted cluster, like most specs.
 variable "release" { type = string }
 variable "releases" { type = string }
 variable "settings" {

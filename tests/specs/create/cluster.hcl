@@ -1,4 +1,4 @@
-# A cluster that quorate makes of systemd units.
+# A cluster of systemd units that quorate creates.
 
 variable "release" {
   type = string

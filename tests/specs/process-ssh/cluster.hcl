@@ -1,18 +1,18 @@
-# A cluster of plain processes on a machine that is reached by SSH.
+# A cluster of plain processes on a machine that is reached over SSH.
 
 variable "release" {
   type        = string
-  description = "The version of etcd."
+  description = "The etcd version."
 }
 
 variable "releases" {
   type        = string
-  description = "A folder as tests/fixtures/release-dir lays it out."
+  description = "A directory created by tests/fixtures/release-dir."
 }
 
 variable "ports" {
   type        = map(number)
-  description = "Client and peer port of each member."
+  description = "The client port and the peer port of each member."
 }
 
 variable "address" {
@@ -61,7 +61,7 @@ variable "ssh_config" {
 
 variable "dir" {
   type        = string
-  description = "Where the members are on the host."
+  description = "The directory for the members on the host."
 }
 
 locals {

@@ -2,17 +2,17 @@
 
 variable "release" {
   type        = string
-  description = "The version of etcd."
+  description = "The etcd version."
 }
 
 variable "releases" {
   type        = string
-  description = "A folder as tests/fixtures/release-dir lays it out."
+  description = "A directory created by tests/fixtures/release-dir."
 }
 
 variable "ports" {
   type        = map(number)
-  description = "Client and peer port of each member."
+  description = "The client port and the peer port of each member."
 }
 
 variable "address" {

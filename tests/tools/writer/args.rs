@@ -1,4 +1,4 @@
-//! The command line of the writer.
+//! The writer's command-line arguments.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -7,59 +7,59 @@ use clap::{Parser, ValueEnum};
 
 #[derive(Parser)]
 #[command(
-    about = "Writes unique keys to an etcd cluster until told to stop, then checks them all",
+    about = "Writes unique keys to an etcd cluster until stopped, then verifies them all",
     args_override_self = true
 )]
 pub struct Args {
-    /// Client URLs, separated by commas; every worker rotates through them.
+    /// Comma-separated client URLs. Every worker rotates through them.
     #[arg(long, value_delimiter = ',', required = true)]
     pub endpoints: Vec<String>,
-    /// Which API to write through; auto: v2 where the servers are 2.x.
+    /// The API to write with. `auto` uses v2 if the servers are 2.x.
     #[arg(long, value_enum, default_value = "auto")]
     pub api: ApiChoice,
-    /// How many write at the same time.
+    /// The number of concurrent writers.
     #[arg(long, default_value_t = 4)]
     pub workers: usize,
-    /// How many read, by quorum, what was acknowledged last.
+    /// The number of readers that check the last acknowledged write with a quorum read.
     #[arg(long, default_value_t = 2)]
     pub readers: usize,
-    /// Milliseconds that a worker rests after each write.
+    /// The pause after each write, in milliseconds.
     #[arg(long, default_value_t = 1)]
     pub interval_ms: u64,
-    /// Milliseconds that a reader rests after each read.
+    /// The pause after each read, in milliseconds.
     #[arg(long, default_value_t = 5)]
     pub read_interval_ms: u64,
-    /// Milliseconds after which a request is given up and the next endpoint tried.
+    /// The request timeout in milliseconds, after which the next endpoint is tried.
     #[arg(long, default_value_t = 1000)]
     pub timeout_ms: u64,
-    /// All keys go below this.
+    /// The prefix of all keys.
     #[arg(long, default_value = "quorate-writer")]
     pub prefix: String,
-    /// PEM file: the certificate authority of the servers.
+    /// The PEM file of the servers' CA.
     #[arg(long)]
     pub ca: Option<PathBuf>,
-    /// PEM file: our certificate.
+    /// The PEM file of the client certificate.
     #[arg(long, requires = "key")]
     pub cert: Option<PathBuf>,
-    /// PEM file: the key of our certificate.
+    /// The PEM file of the client certificate's key.
     #[arg(long, requires = "cert")]
     pub key: Option<PathBuf>,
-    /// Stop as soon as this file is there.
+    /// Stop as soon as this file exists.
     #[arg(long)]
     pub stop_file: Option<PathBuf>,
-    /// Stop after so many seconds.
+    /// Stop after this many seconds.
     #[arg(long)]
     pub duration: Option<u64>,
-    /// Made when the first write is acknowledged.
+    /// Create this file when the first write is acknowledged.
     #[arg(long)]
     pub ready_file: Option<PathBuf>,
-    /// Write the verdict's JSON line to this file, too.
+    /// Also write the verdict's JSON line to this file.
     #[arg(long)]
     pub out: Option<PathBuf>,
     /// Write each acknowledged key and its revision (v2: index) to this file.
     #[arg(long)]
     pub record: Option<PathBuf>,
-    /// Seconds to get all keys read back at the end.
+    /// The timeout for reading all keys back at the end, in seconds.
     #[arg(long, default_value_t = 60)]
     pub read_back_seconds: u64,
 }

@@ -1,9 +1,9 @@
-//! Talks to etcd over plain HTTP: the v2 keys API, or the JSON gateway of v3 at
-//! whichever path this member has it. Knows the keys and values of this run.
+//! An HTTP client for etcd's v2 keys API, or for the v3 JSON gateway at whichever path the member serves it. It also
+//! generates this run's keys and values.
 //!
-//! An endpoint whose connection broke gets no more reads or writes until it answers
-//! again, as with etcd's own client (<https://etcd.io/docs/v3.5/learning/design-client/>):
-//! a member that is starting lets everybody connect, and answers nobody until it is ready.
+//! As in etcd's own client (<https://etcd.io/docs/v3.5/learning/design-client/>), an endpoint whose connection broke
+//! gets no requests until it responds again. A starting member accepts connections, but does not respond until it is
+//! ready.
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -18,19 +18,19 @@ use tokio::sync::watch;
 use crate::Failure;
 use crate::args::{ApiChoice, Args};
 
-/// Where the gateway is: 3.4+, 3.3 and 3.4, up to 3.3.
+/// The gateway paths of 3.4 and later, of 3.3 and 3.4, and of 3.3 and earlier.
 const GATEWAYS: [&str; 3] = ["/v3", "/v3beta", "/v3alpha"];
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
-/// How long to ask for a version before the first write.
+/// How long to retry the version request before the first write.
 const FIRST_ANSWER: Duration = Duration::from_secs(30);
 const FIRST_ANSWER_POLL: Duration = Duration::from_millis(50);
-/// Between two looks at an endpoint that does not answer.
+/// The interval between checks of an unresponsive endpoint.
 const RECONNECT_POLL: Duration = Duration::from_millis(20);
 const READ_BACK_POLL: Duration = Duration::from_millis(100);
-/// One answer: a whole worker's keys come in one with v2.
+/// The maximum size of a response. With v2, all of a worker's keys come in one.
 const MAX_BODY: usize = 512 << 20;
 const PAGE: u64 = 5000;
-/// A request that reads a whole worker's keys takes longer than a write.
+/// Reading all of a worker's keys takes longer than a write.
 const READ_BACK_TIMEOUT: Duration = Duration::from_secs(15);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -44,14 +44,14 @@ pub struct Etcd {
     endpoints: Vec<Endpoint>,
     api: Api,
     timeout: Duration,
-    /// Prefix and run: no two runs share a key.
+    /// The prefix plus a random run ID, so that runs never share a key.
     root: String,
 }
 
 struct Endpoint {
     url: String,
     gateway: AtomicUsize,
-    /// Its connection did not break, or it has answered since.
+    /// False from a broken connection until the endpoint responds again.
     answers: AtomicBool,
 }
 
@@ -61,7 +61,8 @@ impl Endpoint {
         Self { url, gateway: AtomicUsize::new(0), answers: AtomicBool::new(true) }
     }
 
-    /// Gives back what a request came to. One that is only late, or refused by the member itself, breaks no connection.
+    /// Passes a result through, and marks the endpoint as down if its connection broke. A timeout or an error from the
+    /// member does not count.
     fn noted<T>(&self, result: Result<T, Failure>) -> Result<T, Failure> {
         let error = result.as_ref().err().and_then(|failure| failure.downcast_ref::<reqwest::Error>());
         if error.is_some_and(|error| error.is_connect() || !error.is_timeout()) {
@@ -103,7 +104,7 @@ impl Etcd {
         format!("{}/{number}", self.folder(worker))
     }
 
-    /// Different for each key and run, so that nothing can pass for another.
+    /// Returns a value that is unique to the key and the run, so that values cannot be confused.
     pub fn value(&self, worker: usize, number: usize) -> String {
         format!("{}.{worker}.{number}", self.root.replace('/', "."))
     }
@@ -112,7 +113,7 @@ impl Etcd {
         format!("{}/{worker}", self.root)
     }
 
-    /// Writes one key; the revision (v2: index) that the member acknowledged.
+    /// Writes one key, and returns the revision (v2: index) that the member acknowledged.
     pub async fn put(&self, turn: usize, worker: usize, number: usize) -> Result<u64, Failure> {
         let endpoint = self.answering(turn);
         endpoint.noted(self.put_at(endpoint, worker, number).await)
@@ -138,7 +139,7 @@ impl Etcd {
         }
     }
 
-    /// Reads one key by quorum.
+    /// Reads one key with a quorum read.
     pub async fn get(&self, turn: usize, worker: usize, number: usize) -> Result<Option<String>, Failure> {
         let endpoint = self.answering(turn);
         endpoint.noted(self.get_at(endpoint, worker, number).await)
@@ -159,8 +160,7 @@ impl Etcd {
         }
     }
 
-    /// All keys of a worker as the cluster has them, by quorum, from whichever
-    /// endpoint answers before the deadline.
+    /// Reads all of a worker's keys with a quorum read, from any endpoint that responds before the deadline.
     pub async fn read_back(&self, worker: usize, deadline: Instant) -> Result<HashMap<String, String>, Failure> {
         let mut turn = worker;
         loop {
@@ -208,7 +208,7 @@ impl Etcd {
         &self.endpoints[turn % self.endpoints.len()]
     }
 
-    /// The next one that answers; where none does, the next.
+    /// Returns the next responsive endpoint, or simply the next one if none is responsive.
     fn answering(&self, turn: usize) -> &Endpoint {
         let next = (turn..turn + self.endpoints.len()).map(|turn| self.endpoint(turn));
         next.into_iter()
@@ -216,7 +216,7 @@ impl Etcd {
             .unwrap_or_else(|| self.endpoint(turn))
     }
 
-    /// Looks whether an endpoint that had stopped to answer does again.
+    /// Polls an endpoint that is down until it responds again.
     pub async fn reconnect(&self, number: usize, stopped: watch::Receiver<bool>) {
         let endpoint = self.endpoint(number);
         while !*stopped.borrow() {
@@ -228,7 +228,7 @@ impl Etcd {
         }
     }
 
-    /// `None`: the member says that there is no such key.
+    /// Returns `None` if the key does not exist.
     async fn v2_get(
         &self,
         endpoint: &Endpoint,
@@ -247,8 +247,8 @@ impl Etcd {
         }
     }
 
-    /// Posts to the gateway. A member that does not know the path was upgraded, or
-    /// was never asked: then the next path is tried.
+    /// Posts to the gateway. On a 404, tries the next path, because the member was upgraded or its path is not known
+    /// yet.
     async fn gateway(
         &self,
         endpoint: &Endpoint,
@@ -298,14 +298,14 @@ impl Etcd {
 }
 
 fn http_client(args: &Args) -> Result<Client, Failure> {
-    // Fails only where one is installed already, and none is.
+    // Fails only if a provider is already installed, and none is.
     let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
     let mut builder =
         Client::builder().no_proxy().http1_only().connect_timeout(CONNECT_TIMEOUT).timeout(args.timeout());
     if let Some(ca) = &args.ca {
         builder = builder.tls_certs_only(Certificate::from_pem_bundle(&std::fs::read(ca)?)?);
     } else {
-        // Plain HTTP: no need for the machine's own authorities, nor for them to be there.
+        // Plain HTTP needs no system CA certificates, which may be missing.
         builder = builder.tls_certs_only([]);
     }
     if let (Some(cert), Some(key)) = (&args.cert, &args.key) {
@@ -326,7 +326,7 @@ async fn parse(mut response: Response) -> Result<Value, Failure> {
     let mut body = Vec::new();
     while let Some(chunk) = response.chunk().await? {
         if body.len() + chunk.len() > MAX_BODY {
-            return Err(format!("{}: more than {MAX_BODY} bytes", response.url()).into());
+            return Err(format!("{}: the response exceeds {MAX_BODY} bytes", response.url()).into());
         }
         body.extend_from_slice(&chunk);
     }
@@ -340,7 +340,7 @@ fn number_at(answer: &Value, pointer: &str) -> Result<u64, Failure> {
 }
 
 fn pairs(answer: &Value) -> Result<Vec<(String, String)>, Failure> {
-    // Without a header it is no answer of etcd, so an empty one proves nothing.
+    // An empty result proves nothing unless it has etcd's response header.
     number_at(answer, "/header/revision")?;
     let text = |value: &Value| -> Result<String, Failure> {
         let encoded = value.as_str().unwrap_or_default();

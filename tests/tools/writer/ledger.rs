@@ -1,12 +1,11 @@
-//! What was acknowledged, and when. Every worker writes its keys in order and
-//! goes on only after an acknowledgement, so that a worker's writes are a list:
-//! the place is the key's number, the value its revision.
+//! Records which writes were acknowledged, and when. Each worker writes its keys in order and waits for each
+//! acknowledgment, so its writes form a list: the index is the key's number, and the value is its revision.
 
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant, SystemTime};
 
-/// Pauses from here on are listed one by one, for whoever wants to know at which step they were; so many of them.
+/// Pauses of at least this length are listed individually, up to a limit, so that they can be matched to steps.
 const LISTED_FROM: Duration = Duration::from_millis(50);
 const MOST_LISTED: usize = 2000;
 
@@ -20,7 +19,7 @@ pub struct Ledger {
     pub backward: AtomicU64,
 }
 
-/// The longest time without an acknowledgement, from the first one to the stop.
+/// Tracks the longest time without an acknowledgment, from the first one until the stop.
 struct Clock {
     started: Instant,
     started_at: SystemTime,
@@ -34,10 +33,10 @@ struct Clock {
 #[derive(Clone)]
 pub struct Stall {
     pub started_at: SystemTime,
-    /// Begin, from the start of the run, and length.
+    /// Each pause's offset from the start of the run, and its length.
     pub listed: Vec<(Duration, Duration)>,
     pub longest: Duration,
-    /// From the start of the run to the beginning of the stall.
+    /// The offset of the longest stall from the start of the run.
     pub at: Duration,
     pub run: Duration,
 }
@@ -76,7 +75,7 @@ impl Ledger {
         writes.push(revision);
     }
 
-    /// How many writes of a worker are acknowledged: the number of its next key.
+    /// Returns the number of a worker's acknowledged writes, which is also its next key number.
     pub fn count(&self, worker: usize) -> usize {
         lock(&self.writes[worker]).len()
     }
@@ -89,7 +88,7 @@ impl Ledger {
         (0..self.workers()).map(|worker| self.count(worker)).sum()
     }
 
-    /// Writing ends here: a cluster that went silent before is a stall up to now.
+    /// Marks the end of writing. If the cluster has stopped responding, the time until now counts as a stall.
     pub fn close(&self) {
         let mut clock = lock(&self.clock);
         if clock.last.is_some() {
@@ -113,7 +112,7 @@ impl Ledger {
 
 impl Clock {
     fn tick(&mut self) {
-        // Writes that were under way at the stop are no part of the run.
+        // Writes that were in flight at the stop do not count.
         if self.stopped.is_some() {
             return;
         }
@@ -131,7 +130,7 @@ impl Clock {
     }
 }
 
-/// A panic while one of these is held ends the whole run anyway.
+/// Ignores poisoning, because a panic ends the whole run anyway.
 fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
 }

@@ -1,4 +1,4 @@
-//! The load: workers that write, readers that read what was acknowledged last.
+//! The load: workers that write keys, and readers that check the last acknowledged write.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -10,13 +10,12 @@ use tokio::sync::watch;
 use crate::etcd::Etcd;
 use crate::ledger::Ledger;
 
-/// After every endpoint has refused in a row, before the first is tried again.
+/// The pause after all endpoints have failed in a row.
 const ALL_REFUSED_PAUSE: Duration = Duration::from_millis(10);
 const READY_POLL: Duration = Duration::from_millis(5);
 
-/// Writes key after key. One that failed is written again at the next endpoint: it
-/// may or may not have been applied, so it counts as an error, and is the
-/// same write with the same value.
+/// Writes keys in order. A failed write counts as an error. It may or may not have been applied, so it is retried with
+/// the same value at the next endpoint.
 pub async fn write(
     etcd: Arc<Etcd>,
     ledger: Arc<Ledger>,
@@ -46,8 +45,8 @@ pub async fn write(
     }
 }
 
-/// Reads, by quorum, the key that a worker had acknowledged last before the read
-/// began, at one endpoint after the other. Not to see it is a stale read.
+/// Makes quorum reads of a worker's last acknowledged key, rotating through the endpoints. A read that misses it is
+/// stale.
 pub async fn read(
     etcd: Arc<Etcd>,
     ledger: Arc<Ledger>,
@@ -77,7 +76,7 @@ pub async fn read(
     }
 }
 
-/// Makes the ready file at the first acknowledgement.
+/// Creates the ready file after the first acknowledgment.
 pub async fn announce(ledger: &Ledger, file: &Path, stopped: watch::Receiver<bool>) {
     while ledger.total() == 0 {
         if *stopped.borrow() {

@@ -1,9 +1,11 @@
-//! A client that writes unique keys all through an upgrade and tells afterwards
-//! what became of them. In: endpoints and how to reach them. Out: one JSON line
-//! on stdout, one line for a person on stderr, and an exit status: 0 when
-//! nothing was lost, 1 when an acknowledged write is missing, a read was stale or
-//! time went backward, 3 when nothing could be proven. It uses nothing of the
-//! quorate library on purpose: what is judged must not be the judge.
+//! A client that writes unique keys throughout an upgrade, and then verifies them. It prints one JSON line on stdout
+//! and a summary on stderr. The exit status is:
+//!
+//! - 0 if nothing was lost
+//! - 1 if an acknowledged write is missing, a read was stale, or a revision went backward
+//! - 3 if the result is inconclusive
+//!
+//! It deliberately uses no code from the quorate library, so that it checks quorate independently.
 
 mod args;
 mod etcd;
@@ -69,7 +71,7 @@ async fn run(args: Args) -> Result<ExitCode, Failure> {
     verdict::give(&args, &etcd, &ledger).await
 }
 
-/// Ends at SIGTERM, SIGINT, when the stop file is there, or when the time is up.
+/// Waits for SIGTERM, SIGINT, the stop file or the time limit.
 async fn wait_for_stop(args: &Args) -> Result<(), Failure> {
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;

@@ -1,4 +1,4 @@
-//! The end: reads everything back, compares, and says what came out.
+//! Reads all keys back, compares them, and prints the verdict.
 
 use std::io::Write;
 use std::path::Path;
@@ -13,9 +13,9 @@ use crate::args::Args;
 use crate::etcd::{Api, Etcd};
 use crate::ledger::Ledger;
 
-/// Exit status: a promise of etcd was broken.
+/// The exit status when one of etcd's guarantees was violated.
 const BROKEN: u8 = 1;
-/// Exit status: no write was acknowledged, or nothing could be read back.
+/// The exit status when no write was acknowledged, or the keys could not be read back.
 pub const NOTHING_PROVEN: u8 = 3;
 const EXAMPLES: usize = 5;
 
@@ -25,14 +25,14 @@ struct Verdict {
     acknowledged: usize,
     lost: usize,
     stale: u64,
-    /// Acknowledgements whose revision was not above the worker's one before.
+    /// The number of acknowledgments whose revision was not higher than the worker's previous one.
     backward: u64,
     errors: u64,
     reads: u64,
     read_errors: u64,
     longest_stall_ms: f64,
     longest_stall_at_ms: f64,
-    /// Pauses of 50 ms and more: when each began, in milliseconds of Unix time, and how long it was.
+    /// Pauses of 50 ms or more, each as its start in Unix milliseconds and its length.
     stalls: Vec<(f64, f64)>,
     duration_ms: f64,
     last_revision: u64,
@@ -57,7 +57,7 @@ pub async fn give(args: &Args, etcd: &Etcd, ledger: &Ledger) -> Result<ExitCode,
     })
 }
 
-/// Acknowledged keys that the cluster has no more, or has with another value.
+/// Returns the acknowledged keys that are missing or have a different value.
 async fn find_lost(etcd: &Etcd, ledger: &Ledger, deadline: Instant) -> Result<Vec<String>, Failure> {
     let mut lost = Vec::new();
     for worker in 0..ledger.workers() {
@@ -128,7 +128,7 @@ fn record(file: &Path, etcd: &Etcd, ledger: &Ledger) -> Result<(), Failure> {
     Ok(out.flush()?)
 }
 
-/// With one digit after the point.
+/// Converts to milliseconds, rounded to one decimal place.
 fn milliseconds(duration: Duration) -> f64 {
     (duration.as_secs_f64() * 10_000.0).round() / 10.0
 }

@@ -1,4 +1,4 @@
-//! The probe of one member, against a made-up etcd 2.2.
+//! Tests the probe of one member against a fake etcd 2.2.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU16, AtomicUsize, Ordering};
@@ -15,7 +15,8 @@ use crate::execute::availability::Quiet;
 
 const NOT_FOUND: &str = r#"{"errorCode":100,"message":"Key not found","cause":"/quorate-availability","index":3}"#;
 
-/// Tells its version, and answers each read with the status that `now` holds. `asked` counts them.
+/// A fake member that reports its version, and responds to each read with the status in `now`. It also counts the
+/// reads.
 #[derive(Clone, Default)]
 struct Member {
     now: Arc<AtomicU16>,
@@ -47,7 +48,7 @@ impl Member {
                 self.asked.fetch_add(1, Ordering::SeqCst);
                 (StatusCode::from_u16(self.now.load(Ordering::SeqCst)).unwrap(), NOT_FOUND)
             }
-            _ => (StatusCode::BAD_REQUEST, "no such question is expected"),
+            _ => (StatusCode::BAD_REQUEST, "unexpected request"),
         };
         Response::builder().status(status).body(Full::new(Bytes::from_static(body.as_bytes()))).unwrap()
     }
@@ -59,7 +60,7 @@ fn one(shared: &Arc<Shared>, name: MemberName, client: Client, quiet: &Quiet) ->
     One { shared: shared.clone(), name, asker, away, pause: Duration::from_millis(5), has_bound: false, turn: 0.0 }
 }
 
-/// Watches one member at that port, as [`Watcher`] does; ends with the test.
+/// Probes one member at this port, as [`Watcher`] does, until the test ends.
 fn watch(port: u16, quiet: &Quiet) -> Arc<Shared> {
     let name: MemberName = "m1".parse().unwrap();
     let shared = Arc::new(Shared {
@@ -86,7 +87,7 @@ async fn until(what: &str, shared: &Shared, holds: impl Fn(&Answers) -> bool) ->
 async fn that_there_is_no_such_key_is_an_answer() {
     let port = Member::default().start(StatusCode::NOT_FOUND).await;
     let shared = watch(port, &Quiet::default());
-    let answers = until("three answers", &shared, |answers| answers.cluster.tries >= 3).await;
+    let answers = until("three responses", &shared, |answers| answers.cluster.tries >= 3).await;
     assert_eq!(answers.cluster.errors, 0, "{answers:?}");
 }
 
@@ -116,22 +117,22 @@ async fn a_user_who_may_not_read_is_told_once_and_nobody_is_asked_any_more() {
     }
     let told = told.into_inner().unwrap();
     let Some(Event::Notice { text }) = told.last() else { panic!("{told:?}") };
-    assert!(text.contains("is not watched from here on") && text.contains("denied"), "{text}");
+    assert!(text.contains("is no longer monitored") && text.contains("denied"), "{text}");
     assert_eq!(member.asked.load(Ordering::SeqCst), MOST_DENIALS as usize);
 }
 
-/// A moment in which it was not let in, as while users are changed, ends nothing.
+/// A temporary failure, such as while users are being changed, does not stop the probe.
 #[tokio::test]
 async fn one_who_is_let_in_again_goes_on() {
     let member = Member::default();
     let shared = watch(member.start(StatusCode::NOT_FOUND).await, &Quiet::default());
-    until("an answer", &shared, |answers| answers.cluster.tries > answers.cluster.errors).await;
+    until("a response", &shared, |answers| answers.cluster.tries > answers.cluster.errors).await;
     member.now.store(503, Ordering::SeqCst);
     until("failures", &shared, |answers| answers.cluster.errors > u64::from(MOST_DENIALS)).await;
     member.now.store(404, Ordering::SeqCst);
     let seen = shared.record().whole().unwrap().cluster;
     let before = seen.tries - seen.errors;
-    until("answers again", &shared, |answers| answers.cluster.tries - answers.cluster.errors > before).await;
+    until("responses again", &shared, |answers| answers.cluster.tries - answers.cluster.errors > before).await;
     assert_eq!(*shared.denied.borrow(), None);
 }
 
@@ -141,17 +142,17 @@ async fn nobody_asks_a_member_that_is_being_stopped() {
     let quiet = Quiet::default();
     let port = member.start(StatusCode::NOT_FOUND).await;
     let shared = watch(port, &quiet);
-    until("an answer", &shared, |answers| answers.cluster.tries > 0).await;
+    until("a response", &shared, |answers| answers.cluster.tries > 0).await;
     let away = quiet.keep_away().await;
     let asked = member.asked.load(Ordering::SeqCst);
-    // Somebody else is answered a hundred times meanwhile.
+    // Meanwhile, another client completes a hundred requests.
     let other = client(port, None, CONNECT_BOUND);
     for _ in 0..100 {
         other.version().await.unwrap();
     }
     assert!(member.asked.load(Ordering::SeqCst) <= asked + 1);
     drop(away);
-    eventually("it is asked again", Duration::from_secs(30), || {
+    eventually("probing resumes", Duration::from_secs(30), || {
         let more = member.asked.load(Ordering::SeqCst) > asked + 1;
         std::future::ready(more.then_some(()).ok_or("not yet"))
     })
@@ -181,7 +182,7 @@ fn a_user_of_the_v2_api_is_not_asked_for_its_password_all_the_time() {
         one.longer_pause(0)
     };
     assert_eq!(pauses(ClientApi::V2, Some(login.clone()), false), COSTLY_PAUSE);
-    // A bound is held to by reads that come often.
+    // Enforcing a stall limit requires frequent reads.
     assert_eq!(pauses(ClientApi::V2, Some(login.clone()), true), Duration::ZERO);
     assert_eq!(pauses(ClientApi::V2, None, false), Duration::ZERO);
     assert_eq!(pauses(ClientApi::V3, Some(login), false), Duration::ZERO);

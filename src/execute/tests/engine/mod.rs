@@ -1,4 +1,4 @@
-//! The engine on a plan of three members, driven by made-up outcomes.
+//! Tests the engine on a three-member plan, with synthetic outcomes.
 
 mod put_back;
 mod stops;
@@ -17,7 +17,7 @@ use crate::spec::model::OnFailure;
 use crate::units::MemberName;
 use crate::view::testing::fixtures::{held_upgrade, upgrade, way_down, whole_rollback};
 
-/// No run of three members takes more directives than this; one that does goes in circles.
+/// A three-member run that takes more directives than this is stuck in a loop.
 const MOST_DIRECTIVES: usize = 400;
 
 fn name(text: &str) -> MemberName {
@@ -56,7 +56,7 @@ fn not_held(stage: GateStage, step: StepId, culprits: &[&str]) -> Entry {
     }
 }
 
-/// As a line of the journal that `apply -json` writes.
+/// Checks the entry against the schema of a journal line in `apply -json`.
 fn fits_its_schema(entry: &Entry) {
     let line = Line { format: JOURNAL_FORMAT, seq: 1, at: String::new(), entry: entry.clone() };
     let event =
@@ -64,7 +64,7 @@ fn fits_its_schema(entry: &Entry) {
     let _ = crate::view::json_line(&event);
 }
 
-/// Runs a plan to its end. `answer` makes an entry of each directive, `None` for what goes well.
+/// Runs a plan to its end. The callback returns the entry for each directive, or `None` for success.
 fn run(plan: &Plan, leader: &str, mut answer: impl FnMut(&Directive<'_>) -> Option<Entry>) -> (Vec<Effect>, Ending) {
     let mut engine = Engine::new(plan);
     let mut effects = Vec::new();
@@ -82,7 +82,7 @@ fn run(plan: &Plan, leader: &str, mut answer: impl FnMut(&Directive<'_>) -> Opti
         fits_its_schema(&entry);
         engine.record(&entry);
     }
-    panic!("no end after {MOST_DIRECTIVES} directives");
+    panic!("the run did not end after {MOST_DIRECTIVES} directives");
 }
 
 fn stopped(effects: &[Effect]) -> Vec<String> {
@@ -152,13 +152,13 @@ fn a_member_for_whom_all_is_done_already_is_left_alone_and_judged_by_its_gates()
 
 #[test]
 fn a_member_that_has_become_leader_is_put_off() {
-    // m2 led when the plan was made; m1 leads now.
+    // m2 was the leader when the plan was made, but m1 is now.
     let (effects, ending) = run(&upgrade(), "m1", |_| None);
     assert_eq!(stopped(&effects), ["m3", "m2", "m1"]);
     assert_eq!(ending, Ending::Succeeded);
 }
 
-/// Found by the simulation: the controller stood still after the first look, and leadership moved meanwhile.
+/// The controller is suspended after the first observation, and leadership changes in the meantime.
 #[test]
 fn a_member_that_leads_at_the_second_look_before_its_stop_is_put_off() {
     let plan = upgrade();
@@ -191,7 +191,7 @@ fn leadership_that_always_follows_us_does_not_keep_the_run_from_ending() {
     assert_eq!(ending, Ending::Succeeded);
 }
 
-/// What a member is, in the little world of the property below.
+/// A minimal model of the members for the property test below.
 #[derive(Default)]
 struct LittleWorld {
     down: BTreeSet<MemberName>,
@@ -212,7 +212,8 @@ impl LittleWorld {
 }
 
 proptest! {
-    /// Whatever fails, in whatever order: never two members down, and none left down unless putting it back failed.
+    /// Whatever fails in whatever order, two members are never down at once, and none is left down unless its rollback
+    /// failed.
     #[test]
     fn no_chain_of_failures_leaves_a_member_down_or_stops_two(
         choices in proptest::collection::vec((0u8..12, 0u8..3), 0..MOST_DIRECTIVES),
@@ -241,12 +242,12 @@ proptest! {
             }
         });
         if let Ending::Failed { todo, .. } = &ending {
-            prop_assert!(!todo.is_empty(), "nothing is said of what to do");
+            prop_assert!(!todo.is_empty(), "the failure has no hints");
         }
         prop_assert!(world.down.is_empty() || put_back_failed, "{ending:?} leaves {:?} down", world.down);
     }
 
-    /// A state rebuilt from the journal is the state that was: the next directive is the same.
+    /// An engine that is rebuilt from the journal returns the same next directive.
     #[test]
     fn a_journal_gives_the_same_engine_again(length in 0usize..60) {
         let plan = upgrade();

@@ -1,4 +1,4 @@
-//! A member that fails is put back, or left alone where that would not help.
+//! Tests that a failing member is rolled back, or left alone if that would not help.
 
 use super::*;
 
@@ -68,7 +68,7 @@ fn a_member_that_never_gets_healthy_is_put_back() {
     assert_eq!(effects.last(), Some(&Effect::PutBack { member: name("m1") }));
 }
 
-/// Found by the simulation (seed 548 of its first days): an alarm on another member kept a member that had died down.
+/// An alarm on another member must not keep a dead member down.
 #[test]
 fn a_member_whose_process_is_gone_is_put_back_whatever_else_is_wrong() {
     let (effects, _) = run(&upgrade(), "m2", |directive| match directive {
@@ -84,8 +84,8 @@ fn a_member_whose_process_is_gone_is_put_back_whatever_else_is_wrong() {
     assert_eq!(effects.last(), Some(&Effect::PutBack { member: name("m1") }));
 }
 
-/// Found by the simulation: the last member served, the cluster version moved, and a slow catch-up then put back a
-/// binary that could not stay up any more.
+/// If the last member is serving, the cluster version advances. A slow catch-up must not then restore a binary that can
+/// no longer run.
 #[test]
 fn a_member_that_serves_and_lags_is_not_stopped_again() {
     let (effects, ending) = run(&upgrade(), "m2", |directive| match directive {
@@ -101,10 +101,10 @@ fn a_member_that_serves_and_lags_is_not_stopped_again() {
     assert_eq!(stopped(&effects), ["m1"]);
     assert!(!effects.iter().any(|effect| matches!(effect, Effect::PutBack { .. })));
     let Ending::Failed { todo, .. } = ending else { panic!("{ending:?}") };
-    assert!(todo[0].contains("why m1"), "{todo:?}");
+    assert!(todo[0].contains("log of m1"), "{todo:?}");
 }
 
-/// Others may be down as well: what was not looked at is not known to be well.
+/// Other members may be down too, because a member that was not checked is not known to be healthy.
 #[test]
 fn a_member_is_put_back_only_where_all_others_were_looked_at() {
     let mut plan = upgrade();
@@ -146,11 +146,12 @@ fn what_cannot_be_put_back_is_left_with_words_for_a_person() {
         _ => None,
     });
     let Ending::Failed { reason, rolled_back: None, todo, .. } = ending else { panic!("{ending:?}") };
-    assert!(reason.contains("could not be put back"), "{reason}");
-    assert!(todo.iter().any(|line| line.contains("kept")), "{todo:?}");
+    assert!(reason.contains("rolling back the member also failed"), "{reason}");
+    assert!(todo.iter().any(|line| line.contains("is saved at")), "{todo:?}");
 }
 
-/// Somebody put another release in a member's place: it serves, so it is neither stopped nor "put back".
+/// A member's binary was replaced with another release outside the run. It is serving, so it is neither stopped nor
+/// rolled back.
 #[test]
 fn a_member_that_runs_another_release_is_left_alone() {
     let is_stop_of_m3 = |directive: &Directive<'_>| {
@@ -160,7 +161,7 @@ fn a_member_that_runs_another_release_is_left_alone() {
     let (effects, ending) =
         run(&upgrade(), "m2", |directive| is_stop_of_m3(directive).then(|| refuse(directive)).flatten());
     assert!(!effects.iter().any(|effect| matches!(effect, Effect::PutBack { .. })), "{effects:?}");
-    assert_eq!(stopped(&effects), ["m1", "m3"], "m2 is not begun; the stop of m3 is what was refused");
+    assert_eq!(stopped(&effects), ["m1", "m3"], "the stop of m3 is refused, and m2 is never reached");
     let Ending::Failed { reason, rolled_back: None, todo, .. } = ending else { panic!("{ending:?}") };
     assert_eq!(reason, "it runs 3.3.27");
     assert!(todo.last().is_some_and(|todo| todo.contains("quorate apply")), "{todo:?}");

@@ -1,4 +1,4 @@
-//! Somebody asks for a stop, clients wait too long, a lock is lost, or the plan holds: a safe end comes first.
+//! Tests that a run reaches a safe state before it ends on a stop request, a client stall, a lost lock or a pause.
 
 use super::*;
 
@@ -36,7 +36,7 @@ fn a_stop_brings_a_member_that_is_down_to_a_safe_end_without_waiting_for_time() 
             }
         }
     }
-    panic!("no end");
+    panic!("the run did not end");
 }
 
 #[test]
@@ -81,13 +81,13 @@ fn a_stall_that_is_too_long_ends_the_run_at_once_while_the_member_in_hand_still_
     };
     assert_eq!(step, Some(StepId(4)));
     assert!(reason.contains("more than 2s") && reason.contains("max_stall"), "{reason}");
-    for word in ["`quorate apply` goes on", "raise max_stall", "`quorate rollback`"] {
+    for word in ["`quorate apply`, which continues", "raise max_stall", "`quorate rollback`"] {
         assert!(todo.iter().any(|what| what.contains(word)), "{word}: {todo:?}");
     }
-    assert!(todo.iter().all(|what| !what.contains("  ")), "holes in a line: {todo:?}");
+    assert!(todo.iter().all(|what| !what.contains("  ")), "double space in a hint: {todo:?}");
 }
 
-/// Wherever it is seen: the member in hand is brought up, nobody else is stopped, and no soak is waited for.
+/// Whenever the stall occurs, the current member is restarted, no other member is stopped, and soaks are skipped.
 #[test]
 fn a_stall_that_is_too_long_leaves_nobody_down() {
     let plan = upgrade();
@@ -105,7 +105,7 @@ fn a_stall_that_is_too_long_leaves_nobody_down() {
                 Directive::End(ending) => break ending,
                 Directive::Await { step, stage, gates } => {
                     let waits = gates.iter().any(|gate| matches!(gate, Gate::Soak { .. } | Gate::V2Settle { .. }));
-                    assert!(!(told && waits), "no soak is waited for");
+                    assert!(!(told && waits), "soaks are skipped after a stall");
                     engine.record(&held(stage, step.id, "m2"));
                 }
                 Directive::Perform { step, effect } => {
@@ -126,7 +126,7 @@ fn a_stall_that_is_too_long_leaves_nobody_down() {
         };
         assert!(down.is_empty(), "{down:?} after a stall at {at}");
         assert!(matches!(ending, Ending::Failed { .. } | Ending::Succeeded), "{ending:?}");
-        // When nothing was left to do, the run has done it.
+        // If nothing was left to do, the run has succeeded.
         assert!(ending == Ending::Succeeded || seen > at);
     }
 }
@@ -137,7 +137,7 @@ fn a_hold_stops_before_the_last_member_and_the_next_apply_goes_on() {
     let (effects, ending) = run(&plan, "m2", |_| None);
     assert_eq!(stopped(&effects), ["m1", "m3"]);
     assert!(matches!(ending, Ending::Held { .. }));
-    // What is planned then: the last member alone, and that the run was held there.
+    // The next plan has only the last member, and records that the run paused there.
     let mut rest = only_the_last(plan);
     for no_return in rest.rungs.iter_mut().filter_map(|rung| rung.no_return.as_mut()) {
         no_return.goes_on = Some(GoesOn::WasHeld { run: "20260102T150405Z-00000001".to_owned() });
@@ -155,7 +155,7 @@ fn a_plan_that_begins_with_the_last_member_holds_where_no_run_was_held_there() {
     assert!(matches!(ending, Ending::Held { .. }));
 }
 
-/// Somebody replaced the leader's binary, and its host rebooted: it runs the new minor before its turn.
+/// The leader's binary was replaced and its host rebooted, so it runs the new minor version before its turn.
 #[test]
 fn a_hold_counts_members_that_run_the_new_minor_without_our_doing() {
     let plan = held_upgrade();
@@ -172,7 +172,7 @@ fn a_hold_counts_members_that_run_the_new_minor_without_our_doing() {
     assert!(matches!(ending, Ending::Held { .. }));
 }
 
-/// Of a plan whose other members are done.
+/// Returns the plan as it is once the other members are done.
 fn only_the_last(mut plan: Plan) -> Plan {
     for rung in &mut plan.rungs {
         rung.steps.retain(|step| !matches!(&step.action, Action::Member(action) if action.member != name("m2")));
@@ -217,8 +217,10 @@ fn a_lost_lock_ends_the_run_at_a_safe_place() {
         };
         assert_eq!(down, None, "lost at {at}: a member is left down");
         match &ending {
-            // Nothing but looks was left to do.
-            Ending::Succeeded => assert!(at == 0 || last_effect < at, "lost at {at}, and all was done"),
+            // Only observations were left to do.
+            Ending::Succeeded => {
+                assert!(at == 0 || last_effect < at, "the lock was lost at {at}, but the run continued")
+            }
             Ending::Failed { reason, .. } => assert_eq!(reason, "the lock on h1 is lost"),
             other => panic!("{other:?}"),
         }

@@ -1,4 +1,4 @@
-//! Etcd is told to go down, and members follow.
+//! Tests downgrades, in which the downgrade is enabled first and the members follow.
 
 use super::*;
 
@@ -22,7 +22,7 @@ fn a_member_whose_older_binary_does_not_come_up_is_put_back_and_the_end_says_tha
     }
 }
 
-/// The cluster version is below what members run: that is no reason to leave one down.
+/// A cluster version below the members' version is no reason to leave one down.
 #[test]
 fn on_the_way_down_a_lower_cluster_version_keeps_nobody_from_being_put_back() {
     let (effects, _) = run(&way_down(), "m2", |directive| match directive {
@@ -55,7 +55,7 @@ fn what_fails_before_etcd_is_told_says_nothing_of_a_way_down_that_was_begun() {
     assert!(todo_of(ending).join("; ").contains("still enabled"));
 }
 
-/// An order that was carried out and whose outcome was lost is given again; to etcd that is nothing.
+/// A request that succeeded but whose outcome was lost is sent again, which is harmless to etcd.
 #[test]
 fn etcd_is_told_again_after_a_crash() {
     let plan = way_down();

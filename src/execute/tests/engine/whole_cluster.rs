@@ -1,4 +1,4 @@
-//! The data of all members is replaced: all are down for a while.
+//! Tests replacing the data of all members, during which all are down.
 
 use super::*;
 
@@ -42,7 +42,7 @@ fn a_stop_ends_a_whole_rollback_before_the_members_are_stopped_or_when_all_are_b
             }
         }
         let stopped = effects.contains(&Effect::StopAll);
-        assert_eq!(stopped, effects == whole, "asked to stop at effect {moment}: {effects:?}");
+        assert_eq!(stopped, effects == whole, "stop requested at effect {moment}: {effects:?}");
     }
 }
 
@@ -61,7 +61,7 @@ fn a_failure_while_all_are_down_ends_with_words_and_starts_nobody() {
         assert!(todo[0].contains("quorate rollback"), "{todo:?}");
         assert!(todo[1].contains("nothing was deleted"), "{todo:?}");
     }
-    // Before that, all members run: nothing of the kind is said.
+    // Before that, all members are running, so those hints are not shown.
     let (_, ending) =
         run(&plan, "m2", |directive| performs(directive, &Effect::StopAll).then(|| fail(directive)).flatten());
     assert!(matches!(ending, Ending::Failed { todo, .. } if todo.iter().all(|what| !what.contains("deleted"))));

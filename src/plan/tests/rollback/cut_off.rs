@@ -1,4 +1,4 @@
-//! A replacement of all data that was cut off is finished before anything else.
+//! An interrupted replacement of all data is finished before any other operation.
 
 use super::*;
 
@@ -21,11 +21,11 @@ fn a_replacement_that_was_cut_off_is_finished_and_nothing_else_is_planned() {
         until: None,
     });
     assert_eq!(backup.err().unwrap()[0].rule, "replacement-under-way");
-    // Without -points, without -to, without a state: the note says it all.
+    // The marker file is enough: no -points, -to or state is needed.
     let plan = back(there.clone()).plan();
     assert_eq!(shape(&plan), WHOLE);
     assert_eq!(plan.replacement().unwrap().id.as_deref(), Some("20260102T040000Z-bbbbbbbb"));
-    // The data of one host is between two renames: there is none right now.
+    // One host is between the two renames, so it has no data directory right now.
     let between = there.facts("m2", |facts| facts.data_dir.has_member = false);
     assert_eq!(shape(&back(between).plan()), WHOLE);
 }
@@ -34,13 +34,13 @@ fn a_replacement_that_was_cut_off_is_finished_and_nothing_else_is_planned() {
 fn a_start_that_was_cut_off_goes_on_with_those_that_are_down() {
     let down = cut_off(all_down(completed("3.1.20", "3.2.32")), ReplacementPhase::Starting, &NAMES);
     assert_eq!(shape(&back(down).plan()), ["start-together", "mark", "start", "finish", "compare", "end"]);
-    // Told to some, not to all: then nobody was started.
+    // The new phase reached only some hosts, so no member was started.
     let half = cut_off(all_down(completed("3.1.20", "3.2.32")), ReplacementPhase::Starting, &["m1", "m2"]);
     let other = cut_off(all_down(completed("3.1.20", "3.2.32")), ReplacementPhase::Replacing, &["m3"]);
     let text = other.inventory.members[2].host.known().unwrap().member.clone().unwrap().data_dir.replacing;
     let half = half.facts("m3", |facts| facts.data_dir.replacing = text.clone());
     assert_eq!(shape(&back(half).plan()), WHOLE);
-    // One of the first quorum runs already, its answer is not waited for: only the other is started.
+    // One member of the first quorum is already running, though not responding yet. Only the other is started.
     let up = |phase| {
         let there = cut_off(completed("3.1.20", "3.2.32"), phase, &NAMES);
         NAMES.iter().fold(there, |there, member| there.runs(member, "3.1.20"))
@@ -57,23 +57,24 @@ fn a_start_that_was_cut_off_goes_on_with_those_that_are_down() {
     assert!(
         plan.steps().any(|step| matches!(&step.action, Action::StartTogether { members } if *members == [name("m3")]))
     );
-    // One that was to be started later has run, and is down again: it may have been elected.
+    // A member that was due to start later has run and is down again. It may have been elected.
     let later = down_again(ReplacementPhase::Starting);
     back(later.clone()).refused(&["served-meanwhile"]);
     assert_eq!(shape(&back(later).by_points().plan()), WHOLE);
-    // The first quorum runs.
+    // The first quorum is running.
     assert_eq!(shape(&back(starting.clone().down("m1")).plan()), ["mark", "start", "finish", "compare", "end"]);
-    // Somebody who is not of it runs, and it has never served: all over again, with fresh copies for those who ran.
+    // A member outside the first quorum runs before that has served. Start over, with fresh copies for the members that
+    // ran.
     let again: Vec<&str> = WHOLE.into_iter().filter(|word| *word != "prepare").collect();
-    // What they have taken in since is lost: that has to be asked for.
+    // That loses the writes accepted since, so the user has to request it.
     for there in [starting.clone().down("m2"), starting.clone()] {
         back(there.clone()).refused(&["served-meanwhile"]);
         assert_eq!(shape(&back(there).by_points().plan()), again);
     }
-    // Once it has served, nothing is thrown away any more.
+    // Once the first quorum has served, no data is discarded.
     let joining = up(ReplacementPhase::Joining);
     assert_eq!(shape(&back(joining.clone().down("m2")).plan()), ["start-together", "mark", "finish", "compare", "end"]);
-    // Only the notes are left, on one host.
+    // Only one host's marker file remains.
     let up = joining;
     let last = up.facts("m1", |facts| facts.data_dir.replacing = None);
     let last = last.facts("m2", |facts| facts.data_dir.replacing = None);
@@ -87,32 +88,34 @@ fn a_saved_plan_is_not_applied_while_something_else_is_under_way() {
     let fresh = back(there.clone()).by_points().plan();
     assert_eq!(differs(&fresh, &there.inventory), None);
     let under_way = cut_off(there.clone(), ReplacementPhase::Replacing, &["m2"]);
-    assert!(differs(&fresh, &under_way.inventory).unwrap().contains("a rollback to 3.1.20 is under way"));
+    assert!(differs(&fresh, &under_way.inventory).unwrap().contains("a rollback to 3.1.20 is in progress"));
     let finishing = back(under_way.clone()).by_points().plan();
     assert_eq!(differs(&finishing, &under_way.inventory), None);
-    assert!(differs(&finishing, &there.inventory).unwrap().contains("no longer under way"));
+    assert!(differs(&finishing, &there.inventory).unwrap().contains("no longer in progress"));
     assert_eq!(fresh.members_changed(), 3);
 }
 
-/// After a reboot members serve what the rollback was to replace, and clients write.
+/// After a reboot, members serve the data that the rollback would replace, and clients write to it.
 #[test]
 fn what_was_taken_in_since_a_rollback_was_cut_off_is_not_lost_unasked() {
     let there = cut_off(completed("3.1.20", "3.2.32"), ReplacementPhase::Replacing, &NAMES);
     assert_snapshot!(back(there.clone()).refused(&["served-meanwhile"]));
     let plan = back(there.clone()).by_points().plan();
     assert!(plan.warnings.iter().any(|note| note.rule == "writes-lost"), "{:?}", plan.warnings);
-    // Also once they are down again: what was acknowledged is on their disks.
+    // Also refused once they are down again, because the acknowledged writes are on their disks.
     let ran = |members: &[&str]| {
         members
             .iter()
             .fold(all_down(there.clone()), |there, name| there.facts(name, |facts| facts.data_dir.ran_since = true))
     };
     back(ran(&["m1", "m3"])).refused(&["served-meanwhile"]);
-    assert_eq!(shape(&back(ran(&["m1"])).plan()), WHOLE, "one alone takes no writes");
+    assert_eq!(shape(&back(ran(&["m1"])).plan()), WHOLE, "a single member cannot accept writes");
     let blind = back(all_down(there.clone())).plan();
     assert_eq!(crate::plan::replacing::differs(&blind, &all_down(there.clone()).inventory), None);
-    assert!(crate::plan::replacing::differs(&blind, &ran(&NAMES).inventory).unwrap().contains("were started since"));
-    // Nothing was replaced: it can be given up, also while members are down.
+    assert!(
+        crate::plan::replacing::differs(&blind, &ran(&NAMES).inventory).unwrap().contains("have been started since")
+    );
+    // Nothing was replaced, so the rollback can be canceled, even while members are down.
     let by_cancel = |there: &Situation| Back { asked: Asked { to: None, by: By::Cancel }, ..back(there.clone()) };
     assert_snapshot!(by_cancel(&there).planned());
     assert_eq!(crate::plan::replacing::differs(&by_cancel(&there).plan(), &there.inventory), None);
@@ -120,9 +123,12 @@ fn what_was_taken_in_since_a_rollback_was_cut_off_is_not_lost_unasked() {
     let id = "20260102T040000Z-bbbbbbbb";
     let begun = there.clone().facts("m3", |facts| facts.data_dir.set_aside = vec!["earlier".to_owned(), id.to_owned()]);
     by_cancel(&begun).refused(&["replacement-under-way"]);
-    // Nor by a plan that was saved before, nor where the data is not in sight, nor begun over what had replaced some.
+    // Canceling is also refused for an earlier saved plan, for missing data, and after superseding a partial
+    // replacement.
     let saved = by_cancel(&there).plan();
-    assert!(crate::plan::replacing::differs(&saved, &begun.inventory).unwrap().contains("has replaced data"));
+    assert!(
+        crate::plan::replacing::differs(&saved, &begun.inventory).unwrap().contains("has already replaced the data")
+    );
     let away = there.clone().facts("m2", |facts| facts.data_dir.has_member = false);
     assert!(by_cancel(&away).refused(&["replacement-under-way"]).contains("is its disk mounted?"));
     let over = there.clone().facts("m1", |facts| {
@@ -131,9 +137,9 @@ fn what_was_taken_in_since_a_rollback_was_cut_off_is_not_lost_unasked() {
     });
     let over =
         over.facts("m2", |facts| facts.data_dir.replacing = None).facts("m3", |facts| facts.data_dir.replacing = None);
-    assert!(by_cancel(&over).refused(&["replacement-under-way"]).contains("run earlier had replaced data"));
+    assert!(by_cancel(&over).refused(&["replacement-under-way"]).contains("run earlier had already replaced"));
     assert!(!back(begun.clone()).refused(&["served-meanwhile"]).contains("-cancel"));
-    assert!(by_cancel(&completed("3.1.20", "3.2.32")).nothing().contains("no rollback is under way"));
+    assert!(by_cancel(&completed("3.1.20", "3.2.32")).nothing().contains("no rollback in progress"));
 }
 
 #[test]
@@ -154,7 +160,7 @@ fn notes_that_do_not_fit_are_not_acted_on() {
     let mut other = note.clone();
     other.id = Some("another".to_owned());
     back(with_note(there.clone(), &other, &["m3"])).refused(&["replacement-note"]);
-    // It came from a host: paths that are not those of the member are not used.
+    // The marker comes from a host, so paths that are not the member's are rejected.
     back(wrong(&|note| note.members.get_mut(&name("m2")).unwrap().data_dir = "/etc".to_owned()))
         .refused(&["replacement-note"]);
     back(wrong(&|note| note.members.get_mut(&name("m2")).unwrap().copy_of.as_mut().unwrap().data = "/etc".to_owned()))
@@ -172,7 +178,7 @@ fn notes_that_do_not_fit_are_not_acted_on() {
     back(there.unreachable("m3")).refused(&["host-reachable"]);
 }
 
-/// Their hosts came up without the disks of their logs, and their units started them.
+/// The hosts booted without their WAL disks, and the units started the members.
 #[test]
 fn an_empty_cluster_is_not_taken_for_the_one_that_was_put_back() {
     let serving = cut_off(completed("3.1.20", "3.2.32"), ReplacementPhase::Joining, &NAMES);

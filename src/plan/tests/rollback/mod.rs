@@ -1,4 +1,4 @@
-//! The way back: while versions are mixed, after completion, and when an earlier rollback was cut off.
+//! Rollbacks while versions are mixed, after completion, and after an interrupted rollback.
 
 mod cut_off;
 mod points;
@@ -20,7 +20,7 @@ use crate::runtime::Templates;
 use crate::units::{ClusterId, MemberId, RaftIndex, Revision, Version};
 use crate::view::{Again, Style, choices_text, refusals_text};
 
-/// What is there, and what is asked for.
+/// A situation and a rollback request.
 #[derive(Clone)]
 pub struct Back {
     there: Situation,
@@ -62,7 +62,7 @@ impl Back {
         self
     }
 
-    /// The state knows the run.
+    /// Records the upgrade run in the state.
     pub(super) fn after_run(mut self, from: &str, to: &str) -> Self {
         let binaries = self.there.inventory.members.iter().map(|view| (view.name.clone(), etcd_digest(from))).collect();
         self.last = Some(LastRun {
@@ -75,7 +75,7 @@ impl Back {
         self
     }
 
-    /// Somebody has backed it up while it ran that version.
+    /// Records a backup taken on that version.
     pub(super) fn backed_up_on(mut self, release: &str) -> Self {
         self.backups.insert(version(release), taken());
         self
@@ -149,7 +149,7 @@ impl Back {
     }
 }
 
-/// m1 and m3 are done, the old binary is kept on every host.
+/// Returns a cluster in which m1 and m3 are upgraded, and every host has kept the old binary.
 pub fn mixed(from: &str, to: &str) -> Situation {
     kept(healthy(from).to(to), from).runs("m1", to).runs("m3", to)
 }
@@ -160,12 +160,12 @@ pub(super) fn kept(situation: Situation, release: &str) -> Situation {
     })
 }
 
-/// All run the new version, the cluster version has moved, each member has its point: m2 was stopped last.
+/// Returns a fully upgraded cluster in which each member has a rollback point. m2 was stopped last.
 pub fn completed(from: &str, to: &str) -> Situation {
     points(kept(healthy(to), from), from, &[("m1", 21, 24_000), ("m3", 22, 24_100), ("m2", 23, 24_200)])
 }
 
-/// Rollback points: member, second at which it was taken, raft index.
+/// Adds rollback points, each given as the member, the second at which it was taken, and the raft index.
 fn points(mut situation: Situation, release: &str, taken: &[(&str, u32, u64)]) -> Situation {
     for (member, second, index) in taken {
         situation = situation.facts(member, |facts| {
@@ -192,7 +192,7 @@ fn points(mut situation: Situation, release: &str, taken: &[(&str, u32, u64)]) -
     situation
 }
 
-/// An earlier run was cut off in this phase: its note lies beside the data of these members.
+/// Simulates a run interrupted in `phase`, with marker files on these members.
 fn cut_off(situation: Situation, phase: ReplacementPhase, members: &[&str]) -> Situation {
     let plan = back(situation.clone()).by_points().plan();
     let note =
@@ -255,7 +255,7 @@ fn two_of_three_are_put_back() {
 
 #[test]
 fn the_leader_goes_last_and_an_election_follows_where_it_cannot_hand_over() {
-    // m2 leads, and is done; m1 is not.
+    // m2 is the leader and is upgraded; m1 is not upgraded.
     let there = kept(healthy("2.1.3").to("2.2.5"), "2.1.3").runs("m2", "2.2.5").runs("m3", "2.2.5");
     assert_snapshot!(back(there).planned());
 }
@@ -272,11 +272,11 @@ fn where_the_new_binary_took_the_quorum_away_the_first_that_is_put_back_brings_i
     let plan = back(there.clone()).plan();
     let changed: Vec<&str> = plan.steps().filter_map(member_of).map(|action| action.member.as_str()).collect();
     assert_eq!(changed, ["m1", "m3"]);
-    // Of five, with four down, one more is not enough.
+    // With four of five members down, one more is not enough for quorum.
     let five = kept(of_members("3.1.20", 5).to("3.2.32"), "3.1.20");
     let five = ["m1", "m3", "m4", "m5"].iter().fold(five, |five, member| five.stopped_with_new_binary(member));
     back(five.without_leader()).refused(&["one-leader"]);
-    // Nobody is down: why there is no leader is not known.
+    // No member is down, so the missing leader is unexplained.
     back(
         mixed("3.1.20", "3.2.32")
             .without_leader()
@@ -326,7 +326,7 @@ fn a_patch_goes_back_whatever_the_cluster_version() {
     let plan = back(there.clone()).after_run("3.2.30", "3.2.32").plan();
     assert_eq!(plan.kind, Kind::Rollback);
     assert_eq!(plan.steps().filter_map(member_of).count(), 3);
-    // Without a state, nobody knows that 3.2.30 was there before.
+    // Without state, the previous version 3.2.30 is unknown.
     assert!(back(there.clone()).nothing().contains("-to VERSION"));
     assert_eq!(back(there).to("3.2.30").plan().steps().filter_map(member_of).count(), 3);
 }
@@ -334,20 +334,20 @@ fn a_patch_goes_back_whatever_the_cluster_version() {
 #[test]
 fn there_is_nothing_to_go_back_to() {
     assert!(back(healthy("3.1.20")).nothing().contains("all members run 3.1.20"));
-    assert!(back(healthy("3.1.20")).after_run("3.1.20", "3.2.32").nothing().contains("3.1.20 already"));
-    assert!(back(healthy("3.1.20")).to("3.1.20").nothing().contains("3.1.20 already"));
+    assert!(back(healthy("3.1.20")).after_run("3.1.20", "3.2.32").nothing().contains("already run 3.1.20"));
+    assert!(back(healthy("3.1.20")).to("3.1.20").nothing().contains("already run 3.1.20"));
 }
 
 #[test]
 fn the_cluster_version_may_move_at_any_moment() {
     let there = kept(NAMES.iter().fold(healthy("3.1.20"), |there, member| there.runs(member, "3.2.32")), "3.1.20");
     assert_snapshot!(back(there.clone()).after_run("3.1.20", "3.2.32").refused(&["cluster-version-about-to-move"]));
-    // With one down it cannot.
+    // The cluster version cannot advance while a member is down.
     let plan = back(there.down("m1")).after_run("3.1.20", "3.2.32").plan();
     assert_eq!(plan.steps().filter_map(member_of).count(), 3);
 }
 
-/// One that the spec does not declare runs the old version still: the cluster version waits for it, and nobody may wait for that.
+/// An undeclared member on the old version holds the cluster version back, so the hint must not suggest waiting.
 #[test]
 fn an_undeclared_member_that_keeps_the_cluster_version_is_named() {
     let there = kept(NAMES.iter().fold(healthy("3.1.20"), |there, member| there.runs(member, "3.2.32")), "3.1.20");
@@ -355,7 +355,7 @@ fn an_undeclared_member_that_keeps_the_cluster_version_is_named() {
     assert!(text.contains("m4"), "{text}");
 }
 
-/// Without the state of the upgrade, a kept binary is held against those that run.
+/// Without the upgrade's state, a kept binary is compared with the running ones.
 #[test]
 fn a_kept_binary_that_nobody_vouches_for_is_told_of() {
     let there = mixed("3.1.20", "3.2.32");
@@ -372,7 +372,7 @@ fn a_kept_binary_that_nobody_vouches_for_is_told_of() {
     );
 }
 
-/// Somebody has upgraded them by hand: the release takes the place of what was not kept.
+/// The members were upgraded by hand, so the release substitutes for the binary that was not kept.
 #[test]
 fn members_that_were_upgraded_by_hand_get_the_release() {
     let there = mixed("3.1.20", "3.2.32").host("m1", |host| host.staged.clear());
@@ -389,7 +389,7 @@ fn members_that_were_upgraded_by_hand_get_the_release() {
     assert_eq!(staged.unwrap(), [name("m1")]);
 }
 
-/// The note beside it says what it was when it was kept.
+/// The .sha256 file next to the binary records its digest when it was kept.
 #[test]
 fn a_kept_binary_that_was_changed_is_not_put_back_without_the_state_either() {
     let there = mixed("3.1.20", "3.2.32").host("m1", |host| host.kept_as = host.staged.clone());
@@ -399,7 +399,7 @@ fn a_kept_binary_that_was_changed_is_not_put_back_without_the_state_either() {
     assert_snapshot!(back(changed).refused(&["old-binary-kept"]));
 }
 
-/// Its disk died while versions were mixed, and somebody added it anew: the point is of the one that was removed.
+/// The member's disk died while versions were mixed and it was re-added, so its point belongs to the removed member.
 #[test]
 fn a_point_of_a_member_that_was_replaced_before_the_last_was_taken_ends_the_way_back() {
     let ids = |ids: [u64; 3]| ids.map(MemberId).into();
@@ -412,7 +412,7 @@ fn a_point_of_a_member_that_was_replaced_before_the_last_was_taken_ends_the_way_
             })
         }
     };
-    // m2 was taken last.
+    // The point of m2 was taken last.
     let there = point("m1", 1, [1, 2, 3])(point("m2", 2, [1, 2, 9])(completed("3.1.20", "3.2.32")));
     let whole = point("m3", 9, [1, 2, 9])(there.clone());
     back(whole).after_run("3.1.20", "3.2.32").by_points().plan();
@@ -420,8 +420,8 @@ fn a_point_of_a_member_that_was_replaced_before_the_last_was_taken_ends_the_way_
     assert_snapshot!(back(replaced).after_run("3.1.20", "3.2.32").by_points().refused(&["rollback-points"]));
 }
 
-/// Back to 3.2 by its points, when there are newer ones of 3.3: these are of what is given up, and never stand in for points
-/// that a later upgrade did not take.
+/// Rolling back past newer points abandons them. They must never substitute for points that a later upgrade did not
+/// take.
 #[test]
 fn points_of_what_was_given_up_are_never_put_back() {
     let there = points(completed("3.1.20", "3.2.32"), "3.2.32", &[("m1", 31, 30_000), ("m3", 32, 30_100)]);
@@ -440,8 +440,8 @@ fn points_of_what_was_given_up_are_never_put_back() {
 }
 
 proptest! {
-    /// Of any number of members, with whatever indexes: exactly a quorum first, the longest log in it, nobody twice,
-    /// nobody left out; all are stopped and marked before the first is replaced, and replaced before one is started.
+    /// For any members and indexes, exactly a quorum starts first and includes the longest log, and each member appears
+    /// once. All are stopped and marked before any data is replaced, and all data is replaced before any starts.
     #[test]
     fn the_one_safe_order(indexes in proptest::collection::vec(1u64..1000, 3..8)) {
         let names: Vec<String> = (1..=indexes.len()).map(|number| format!("m{number}")).collect();

@@ -1,4 +1,4 @@
-//! After completion: rollback points, what a person chooses from, and what would lose writes.
+//! Rollbacks after completion: rollback points, the user's options, and what would lose writes.
 
 use super::*;
 
@@ -33,15 +33,12 @@ fn another_build_of_the_old_version_is_found_under_its_digest() {
     assert_eq!(m1.binary.staged, format!("/usr/local/lib/quorate/3.1.20/etcd.{}", &digest.to_string()[..8]));
 }
 
-/// Over several rungs, or after a run in between, a backup is what is left: it is named where there is one.
+/// Across several rungs, or after an intervening run, only a backup remains. The hint names it if there is one.
 #[test]
 fn a_backup_that_is_kept_is_named() {
     let far = back(kept(healthy("3.3.27"), "3.1.20")).to("3.1.20").backed_up_on("3.1.20");
     let refused = far.result().unwrap_err().remove(0);
-    assert!(
-        refused.fix.contains("`quorate restore 20260102T030000Z-aaaaaaaa` puts back what was there"),
-        "{refused:?}"
-    );
+    assert!(refused.fix.contains("`quorate restore 20260102T030000Z-aaaaaaaa` to return to the data"), "{refused:?}");
     let choices = back(completed("3.1.20", "3.2.32")).to("3.1.20").backed_up_on("3.1.20").choices();
     assert!(choices.contains("restore the last backup taken before all members ran 3.2.32"), "{choices}");
 }
@@ -75,13 +72,13 @@ fn points_of_a_cluster_that_is_down_are_right_as_well() {
     assert_eq!(shape(&plan), WHOLE);
 }
 
-/// A restore makes another cluster of the members: what their data was before belongs to no life of it.
+/// A restore creates a new cluster, so earlier points are not part of its history.
 #[test]
 fn points_from_before_a_restore_are_no_way_back() {
     let restored = completed("3.1.20", "3.2.32").every_etcd(|etcd| etcd.cluster_id = ClusterId(7));
     let said = back(restored.clone()).to("3.1.20").by_points().refused(&["rollback-points"]);
-    assert!(unwrapped(&said).contains("the cluster is 7 now"), "{said}");
-    // Upgraded again after it: the new points are, but not with an old one among them.
+    assert!(unwrapped(&said).contains("cluster ID to 7"), "{said}");
+    // After another upgrade the new points are usable, but not mixed with an old one.
     let again = points(restored, "3.1.20", &[("m1", 51, 30), ("m3", 52, 31), ("m2", 53, 32)]);
     let of_now = |facts: &mut MemberFacts| facts.data_dir.rollback_points[1].cluster_id = Some(ClusterId(7));
     let again = again.facts("m1", of_now).facts("m2", of_now).facts("m3", of_now);
@@ -96,12 +93,12 @@ fn points_from_before_a_restore_are_no_way_back() {
     assert_eq!(copies.len(), 3);
     let lost = again.clone().facts("m3", |facts| drop(facts.data_dir.rollback_points.remove(1)));
     back(lost.clone()).to("3.1.20").by_points().refused(&["rollback-points"]);
-    // Also where nobody serves, who could say which cluster it is.
+    // Also refused if no member is serving to report the cluster ID.
     back(all_down(lost)).to("3.1.20").by_points().refused(&["rollback-points"]);
-    // The newest cannot be used: the older one of the same cluster does not step in for it.
+    // If the newest point is unusable, an older one from the same cluster is not substituted.
     let older = points(completed("3.1.20", "3.2.32"), "3.1.20", &[("m1", 51, 25_000)])
         .facts("m1", |facts| facts.data_dir.rollback_points[1].changed_since = true);
-    assert!(back(older).to("3.1.20").by_points().refused(&["rollback-points"]).contains("written to"));
+    assert!(back(older).to("3.1.20").by_points().refused(&["rollback-points"]).contains("was modified"));
 }
 
 #[test]
@@ -110,9 +107,9 @@ fn refusals_of_rollback_points() {
     let without = there.clone().facts("m2", |facts| facts.data_dir.rollback_points.clear());
     assert_snapshot!(back(without).to("3.1.20").by_points().refused(&["rollback-points"]));
     let changed = there.clone().facts("m1", |facts| facts.data_dir.rollback_points[0].changed_since = true);
-    assert!(back(changed).to("3.1.20").by_points().refused(&["rollback-points"]).contains("written to"));
+    assert!(back(changed).to("3.1.20").by_points().refused(&["rollback-points"]).contains("was modified"));
     let cut = there.clone().facts("m1", |facts| facts.data_dir.rollback_points[0].files = 0);
-    assert!(back(cut).to("3.1.20").by_points().refused(&["rollback-points"]).contains("it had 3 when it was taken"));
+    assert!(back(cut).to("3.1.20").by_points().refused(&["rollback-points"]).contains("had 3 when it was taken"));
     let foreign = there.clone().facts("m1", |facts| facts.data_dir.rollback_points[0].member = name("m9"));
     back(foreign).to("3.1.20").by_points().refused(&["rollback-points"]);
     let no_wal = there.clone().facts("m1", |facts| facts.data_dir.wal_dir = Some("/wal".to_owned()));
@@ -132,7 +129,7 @@ fn the_longest_log_is_in_the_first_quorum_also_where_it_was_not_taken_last() {
     assert_eq!(replacement.then, [name("m3")]);
 }
 
-/// A member that did not answer when it was stopped: how far it was is not known, and it may have been the furthest.
+/// A member that was unresponsive when it was stopped has an unknown index, and may have had the longest log.
 #[test]
 fn where_one_index_is_not_known_the_last_point_is_the_newest() {
     let first = |there: Situation| {
@@ -144,7 +141,7 @@ fn where_one_index_is_not_known_the_last_point_is_the_newest() {
     assert_eq!(first(there.facts("m2", |facts| facts.data_dir.rollback_points[0].raft_index = None)), ["m2", "m3"]);
 }
 
-/// By then there are newer points, or these are of a history that somebody gave up.
+/// A saved plan is stale if there are newer points, or its points were abandoned or removed.
 #[test]
 fn a_saved_way_back_is_of_the_points_that_it_was_made_for() {
     use crate::plan::replacing::differs;
@@ -156,18 +153,18 @@ fn a_saved_way_back_is_of_the_points_that_it_was_made_for() {
     assert!(differs(&saved, &newer.inventory).unwrap().contains("m2 has a newer rollback point"));
     let given_up =
         there.clone().facts("m1", |facts| facts.data_dir.rollback_points[0].given_up = Some("r9".to_owned()));
-    assert!(differs(&saved, &given_up.inventory).unwrap().contains("is of what run r9 gave up"));
+    assert!(differs(&saved, &given_up.inventory).unwrap().contains("that run r9 abandoned"));
     let gone = there.facts("m3", |facts| facts.data_dir.rollback_points.clear());
-    assert!(differs(&saved, &gone.inventory).unwrap().contains("is not there any more"));
+    assert!(differs(&saved, &gone.inventory).unwrap().contains("no longer exists"));
 }
 
-/// Going down is the declared version's business, and so is going up again.
+/// A downgrade is finished or reverted by declaring a version, not by a rollback.
 #[test]
 fn a_way_down_is_not_what_a_rollback_undoes() {
     let middle = healthy("3.7.1").to("3.6.14").cluster_at("3.6").runs("m1", "3.6.14").told_down_to("3.6");
     assert_snapshot!(back(middle.clone()).after_run("3.7.1", "3.6.14").refused(&["downgrade-under-way"]));
     back(middle).by_points().refused(&["downgrade-under-way"]);
-    // A leader of 3.5 has ended what etcd was told: the run says so.
+    // A 3.5 leader has cleared the downgrade state, so only the last run shows the downgrade.
     let early = healthy("3.6.14").to("3.5.33").cluster_at("3.5").runs("m1", "3.5.33");
     back(early).after_run("3.6.14", "3.5.33").refused(&["downgrade-under-way"]);
     let done = back(healthy("3.6.14").told_down_to("3.6")).after_run("3.7.1", "3.6.14").nothing();
@@ -186,7 +183,7 @@ fn points_of_more_members_than_there_are_now_are_not_put_back() {
     });
     let refusal = back(shrunk).after_run("3.1.20", "3.2.32").by_points().refused(&["rollback-points"]);
     assert!(
-        refusal.split_whitespace().collect::<Vec<_>>().join(" ").contains("of 5 members, and 3 are declared"),
+        refusal.split_whitespace().collect::<Vec<_>>().join(" ").contains("of 5 members, but 3 are declared"),
         "{refusal}"
     );
 }
